@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 )
 
-// leaderDelayMax is a limit for the injected delay (see Options.Faults). A leader with this delay or a longer one would
-// stop its whole cluster, because clients would give up before their sessions begin. So a server that starts with such
-// a delay leaves the leadership to another server.
+// leaderDelayMax is the injected delay (see Options.Faults) at which a server becomes too slow to lead. A leader with
+// this delay or a longer one would stop its whole cluster, because clients would give up before their sessions begin.
+// So a server that starts with such a delay leaves the leadership to another server.
 const leaderDelayMax = 10 * time.Second
 
 // slowLeaderPause is the time between two attempts to transfer the leadership.

@@ -17,8 +17,8 @@ type WebClient struct {
 }
 
 // AdmitWebClient returns the sender of a request if a client port would have accepted its connection. Otherwise it logs
-// and returns an auth.RefusalError. If the argument 'confined' is true, the request is admitted only if it arrived on
-// loopback or at an address on which a client port listens.
+// the refusal, and returns it as an auth.RefusalError. If the argument 'confined' is true, the request is admitted only
+// if it arrived on loopback or at an address on which a client port listens.
 func (n *Node) AdmitWebClient(r *http.Request, confined bool) (*WebClient, error) {
 	w := &WebClient{n: n, from: n.overHTTP(r, confined), remote: r.RemoteAddr}
 	// Do not grant rights according to which local program has sent the request, because all requests from an address
@@ -56,7 +56,8 @@ func (n *Node) overHTTP(r *http.Request, confined bool) auth.Connection {
 	from := n.directConnection(theirs.Addr().String(), func() (netip.AddrPort, netip.AddrPort) { return theirs, ours })
 	from.HTTP, from.TLS = true, certificates.AsSeenBy(n.opt.TLS.Config, r.TLS)
 
-	// The request must meet the demands of the client ports at the same address, because a port on loopback may demand less.
+	// The request must meet the demands of the client ports that listen on the address at which it arrived. The address
+	// matters, because a port on loopback may demand less than the others.
 	var all []auth.Port
 	add := func(at net.Addr, onlyTLS bool) {
 		p := auth.Port{TLS: onlyTLS, Certificate: onlyTLS && certificates.NeedsCertificate(n.opt.TLS.Config)}

@@ -29,7 +29,7 @@ func (p *Plan) serveAdmin(port *httpPort, n *node.Node) error {
 		return func(r *http.Request) (page.Browser, error) { return n.AdmitWebClient(r, confined) }
 	}
 	others, err := clientDialer(c)
-	// Only warn, because the server itself works without this dialer, and so must start.
+	// Only warn: the server itself works without this dialer, so the error must not keep it from starting.
 	if err != nil {
 		port.log.Warn().Err(err).Msg("the web page cannot use TLS to ask the other servers; check the files in [tls]")
 	}
@@ -65,8 +65,8 @@ func (p *Plan) serveAdmin(port *httpPort, n *node.Node) error {
 	return nil
 }
 
-// logOutOnChange calls logOut before the first request after users or passwords have changed. The page keeps a session for
-// each login as long as requests use it, so a password that was removed would otherwise work forever.
+// logOutOnChange calls logOut before the first request after users or passwords have changed. The page keeps a session
+// for each login as long as requests use it. Without logOut, a password that was removed could therefore work forever.
 func logOutOnChange(current *policy.Current, logOut func(), next http.Handler) http.Handler {
 	var mu sync.Mutex
 	last := current.Load()

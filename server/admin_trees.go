@@ -24,7 +24,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// adminTrees returns the admin commands snapshot and restore, if the settings enable them.
+// adminTrees returns the admin commands 'snapshot' and 'restore', each only if the settings enable it.
 func adminTrees(c *config.Config, n *node.Node) (t monitor.Trees) {
 	if c.Admin.Snapshot {
 		t.Snapshot = func(ctx context.Context) (*monitor.TreeCopy, error) { return copyTree(ctx, c.Data, n) }

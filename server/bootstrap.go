@@ -82,7 +82,7 @@ func withPods(t *config.Table, set string, pods int) *config.Table {
 const podsMax = 1000
 
 // watchReplicas returns a channel that is closed if the number of pods changes before the server belongs to a cluster.
-// The server must then start again, or it could wait for pods that no longer exist.
+// The server must then start again, because with its old node table it could wait for pods that no longer exist.
 func (s *statefulSet) watchReplicas(ended <-chan struct{}, dir string) <-chan struct{} {
 	if s == nil || s.bootstrapPods == 0 {
 		return nil

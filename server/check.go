@@ -77,7 +77,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	}
 	if err == nil && survey != nil {
 		more = append(more, replacementWarnings(survey)...)
-		// Skip this check after a mistake, because it would report the same mistake again.
+		// Call checkStartable only if no mistake has been found so far, because it could report the same mistake again.
 		if len(mistakes) == 0 {
 			mistakes = ProblemsIn(p.checkStartable())
 		}

@@ -23,8 +23,8 @@ import (
 
 // replacementWarnings returns what the clients of a ZooKeeper could no longer do once this server has replaced it.
 func replacementWarnings(survey *replace.Survey) (warnings config.Problems) {
-	// No limits are passed: the server has ZooKeeper's settings, and the survey has only the lists of children that
-	// exceed their limit.
+	// Warnings needs no limits here: this server takes over ZooKeeper's settings, and survey.LongLists already holds
+	// only those lists of children that are too long.
 	demands := preflight.Demands{Schemes: survey.Schemes, LongLists: survey.LongLists}
 	for _, w := range demands.Warnings(0, diagnosis.Limits{}) {
 		warnings = append(warnings, config.Problem{Value: w.Path, What: w.What, Fix: w.Fix})
@@ -33,8 +33,9 @@ func replacementWarnings(survey *replace.Survey) (warnings config.Problems) {
 }
 
 // checkProxying reports which clients would be affected while this server proxies its clients to a ZooKeeper that
-// leads. A rejected client loses its session unless it knows other servers. The server cannot verify that, so a
-// rejection counts as a mistake until the operator confirms it with clientsKnowAll.
+// leads. A rejected client loses its session unless it knows other servers. The server cannot verify what clients know,
+// so a rejection counts as a mistake unless the operator confirms, with clientsKnowAll, that every client knows all
+// servers.
 func (p *Plan) checkProxying(ctx context.Context, survey *replace.Survey, clientsKnowAll bool) (mistakes, warnings config.Problems) {
 	c := p.Config
 	refusalFor := func(value, whom string) {

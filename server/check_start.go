@@ -109,7 +109,8 @@ func portIsFree(ctx context.Context, address string) error {
 
 var errBrokenLink = errors.New("a symbolic link in this path leads nowhere")
 
-// Writable returns an error if a server cannot create files in a directory, or the directory itself.
+// Writable returns an error if a server cannot create files in a directory. If the directory does not exist, it checks
+// instead whether the server could create it.
 func Writable(dir string) error {
 	for {
 		f, err := os.CreateTemp(dir, ".check-*")

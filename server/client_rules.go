@@ -18,8 +18,8 @@ func clientRules(c *config.Config) wire.ClientRules {
 	return wire.ClientRules{TLS: onlyTLS, Certificate: onlyTLS && c.TLS.Clients == "need", Logins: c.EnforceAuth}
 }
 
-// checkClientRules returns an error if a server that joins would serve clients that a server of the cluster refuses. Each
-// server enforces these rules from its own settings.
+// checkClientRules returns an error if a server that joins would serve clients that a server of the cluster refuses.
+// That could happen because each server takes its rules for clients from its own settings.
 func (f Flags) checkClientRules(c config.Config, other *remote.Self) error {
 	own, theirs := clientRules(&c), other.Clients
 	var missing []string

@@ -81,9 +81,9 @@ func (f *dynamicFile) update(own uint32, members []wire.EnsembleServer) error {
 	return nil
 }
 
-// withMembers returns the text of the file with the lines of new, changed and removed servers
-// updated. It keeps all other lines, because the operator may have chosen other client addresses
-// there.
+// withMembers returns the text of the file with the lines of new, changed and removed servers updated. It keeps all
+// other lines. A server whose line differs only in the client address does not count as changed, because the operator
+// may have chosen that address.
 func withMembers(text string, members []wire.EnsembleServer) string {
 	var b strings.Builder
 	remaining := slices.Clone(members)

@@ -16,8 +16,9 @@ import (
 
 // Neither an upgrade nor a replacement of ZooKeeper may change the rights of a Kerberos principal
 // (design note "Kerberos principals keep their rights"). So the data directory records a realms.Mode, which says how
-// principals were mapped to names before. The server records it even if Kerberos is not configured, because Kerberos
-// may be missing only from this start, as when someone starts the server by hand without its environment variables.
+// principals were mapped to names before. The server records it even if Kerberos is not configured, because earlier and
+// later starts may use Kerberos although this one does not, as when someone starts the server by hand without its
+// environment variables.
 
 var upTo07 = regexp.MustCompile(`^0\.[0-7]\.`)
 

@@ -33,7 +33,7 @@ const ReadingFile = "earlier-reading"
 
 var writtenBy = regexp.MustCompile(`written by zabkeeper v?(\S+)`)
 
-// 0.0.0 counts as early, because that is what the Makefile of 0.3.0 called its builds.
+// upTo04 matches the version 0.0.0 on purpose, because the Makefile of 0.3.0 gave its builds that version.
 var (
 	upTo04 = regexp.MustCompile(`^0\.[0-4]\.`)
 	is05   = regexp.MustCompile(`^0\.5\.`)

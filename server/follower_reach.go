@@ -71,8 +71,8 @@ func answersOnlyAt(ctx context.Context, reach func(context.Context, engine.Membe
 // reachTimeout is how long a follower waits for a leader before it checks the ports for servers.
 const reachTimeout = 2 * time.Second
 
-// checkReach returns ErrOnlyClientPort if the cluster serves clients, but no member can be reached
-// at its ports for servers. A cluster that is down is no error, because it may return.
+// checkReach returns ErrOnlyClientPort if the cluster serves clients, but no member can be reached at its ports for
+// servers. If the cluster is down, checkReach returns nil, because the cluster may come back.
 func checkReach(ctx context.Context, cluster remote.Cluster, o *node.Options) error {
 	members := slices.DeleteFunc(slices.Clone(o.Members), func(m engine.Member) bool { return m.ID == o.ID })
 	problem := reachAny(ctx, members)

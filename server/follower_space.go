@@ -10,7 +10,8 @@ import (
 
 var errFollowerLacksSpace = fmt.Errorf("the follower cannot store the cluster's data: %w", syscall.ENOSPC)
 
-// fullSecondsMax is how long a follower may wait for disk space. It may free some itself, when it abandons a snapshot or trims its log.
+// fullSecondsMax is how many seconds a follower may wait for disk space. Waiting can help, because the follower itself
+// frees space when it abandons a snapshot or trims its log.
 const fullSecondsMax = 5
 
 // awaitFailure returns why the follower cannot catch up, or nil when ctx ends.

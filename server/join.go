@@ -25,9 +25,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// readJoinSettings copies the settings 'join', 'join_token' and 'id' to the corresponding flags. If only the flag
-// --join is given, and not the setting 'join', it ignores 'id', because the settings file may be a copy of another
-// server's.
+// readJoinSettings copies the settings 'join', 'join_token' and 'id' to the corresponding flags. It copies 'id' only if
+// the settings have 'join' too. With the flag --join alone, it ignores 'id', because the settings file may be a copy of
+// another server's.
 func (f *Flags) readJoinSettings(c *config.Config) error {
 	if c.Join != "" && c.Nodes != "" {
 		return errors.New("join cannot be combined with nodes, because the cluster provides the list of members; remove one of them")
@@ -261,8 +261,8 @@ func findFollowable(ctx context.Context, cluster remote.Cluster) (*remote.Self, 
 	}
 }
 
-// checkFollowable returns an error if the server was started without a node table, and this program runs on another machine
-// or outside its container.
+// checkFollowable returns an error if the contacted server has no ports for other servers. It also returns one if that
+// server was started without a node table, and this program runs on another machine or outside that server's container.
 func checkFollowable(ctx context.Context, contact *remote.Self) error {
 	servers := contact.Ensemble()
 	switch {

@@ -93,8 +93,8 @@ func (t *twins) keepRerouting() {
 	w.sched.after(t.r.Int64N(2_000_000), t.keepRerouting)
 }
 
-// maybeReroute targets the moments in which a vote moves or a twin tries to lead. In half of these moments, it makes
-// the shared address lead to the other twin.
+// maybeReroute acts when the twin s proposes a change of the members, chooses an epoch, or becomes the established
+// leader. In half of these cases, it makes the shared address point to the other twin shortly afterward.
 func (t *twins) maybeReroute(s *server, e *zab.Event) {
 	if t == nil || t.views == nil {
 		return
@@ -117,8 +117,8 @@ func (t *twins) maybeReroute(s *server, e *zab.Event) {
 	})
 }
 
-// reroute makes the shared address lead to the chosen twin when these callers dial it. If the argument 'elected' is
-// true, that twin tries to lead, and the callers follow it at once.
+// reroute makes the given callers reach the chosen twin when they dial the shared address. If the argument 'elected' is
+// true, and that twin is running and eligible, it also tries to become the leader, and the callers follow it at once.
 func (t *twins) reroute(chosen *server, callers []*server, elected bool) {
 	w := chosen.w
 	elected = elected && chosen.up && chosen.core().Eligible()

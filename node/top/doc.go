@@ -5,7 +5,8 @@
 //
 // Contract.
 //
-//   - Only operators get an answer; the gate in package auth decides. Servers answer only members.
+//   - A client gets an answer only if it is an operator, which the gate in package auth decides. A server that asks
+//     another server gets an answer only if it is a member of the cluster.
 //   - An operator can create a token, with which the web page of any member shows reports and owners to a browser.
 //   - A request needs no session, and a report needs no leader.
 //   - Every wait has a bound. A server that fails to answer is named in the Answer, which has all the rest.

@@ -20,8 +20,9 @@ const (
 	endBatchSize = 1000
 )
 
-// end first ends the matching sessions that this server knows. Then it asks the other servers to do the same, because
-// only a client's own server knows all its identities, and whether it has a local session.
+// end carries out OpEnd. First it ends the matching sessions that this server knows. Then, unless the target is a
+// single session that needs no further search, it asks the other servers to do the same, because only a client's own
+// server knows all its identities, and whether it has a local session.
 func (s *Server) end(ctx context.Context, q *peerRequest, others []member) (*Answer, error) {
 	target, _ := ParseTarget(q.Target) // Request.Check has validated it
 	own := s.timeOwnReply(func() *Answer {

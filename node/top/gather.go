@@ -88,7 +88,8 @@ func (s *Server) largest(q Query) (paths []string) {
 	return paths
 }
 
-// addSizes adds what the tree knows about the subtrees, which is the same on all servers.
+// addSizes adds the number of znodes and the size of each subtree. It reads them from this server's tree alone, because
+// all servers have the same tree.
 func (s *Server) addSizes(q *peerRequest, subtrees table, total *Usage) {
 	subtrees.add(&Row{Path: q.Query.Path})
 	for _, path := range q.Also {

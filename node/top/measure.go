@@ -79,7 +79,7 @@ func (m *measurement) traffic() {
 	}
 }
 
-// session counts a session. The caller holds the state's lock.
+// session adds one session to the measurement. The caller holds the read lock of the replicated state.
 func (m *measurement) session(st *replica.State, sess *session) {
 	r := m.active[sess.id]
 	if r == nil {

@@ -161,6 +161,6 @@ func (t table) prune(maxRows int, q Query) {
 	}
 }
 
-// overfetch is the factor by which a server reports more rows than the limit, because adding up the rows of all servers can
-// change their order.
+// overfetch is a factor: each server reports up to this many times the rows that Query.Limit asks for, because adding
+// up the rows of all servers can change their order.
 const overfetch = 3

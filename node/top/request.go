@@ -228,7 +228,7 @@ func Ask(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
 	text, err := client.Ask(ctx, dial, nc.RemoteAddr().String(), "oper "+Command+" "+string(line)+"\n")
 	var a Answer
 	switch {
-	// Unwrap the error, because its text contains the request, including the login.
+	// Return only the inner error, because the text of the outer one contains the request, including the login.
 	case err != nil:
 		return nil, cmp.Or(errors.Unwrap(err), err)
 	case strings.HasPrefix(text, "refused: the command is too long"):

@@ -120,8 +120,8 @@ func (s *Server) busyError(err error) error {
 	return fmt.Errorf("server %d is too busy to answer (%s); ask another one, or raise the timeout", s.ID, problem(err))
 }
 
-// Answer takes an encoded peerRequest from another server, and returns the encoded result, as peer.Options.Answer requires.
-// Any server may connect to server_port, but only members may ask.
+// Answer takes an encoded peerRequest from another server, and returns the encoded result, as peer.Options.Answer
+// requires. It refuses a server that is not a member, because non-members can connect to server_port too.
 func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []byte {
 	var q peerRequest
 	others, err := s.others(ctx, timeoutMax)
@@ -219,8 +219,8 @@ func (s *Server) others(ctx context.Context, timeout time.Duration) ([]member, e
 	})
 }
 
-// runSerialized runs f while it holds the semaphore, and stops waiting for the result after the timeout. So however long f
-// hangs, it blocks only one goroutine.
+// runSerialized runs f while it holds the semaphore, and stops waiting for the result after the timeout. If f hangs, it
+// keeps the semaphore, so later calls time out without starting another goroutine.
 func runSerialized[T any](ctx context.Context, timeout time.Duration, semaphore chan struct{}, f func() T) (result T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

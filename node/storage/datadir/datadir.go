@@ -226,7 +226,8 @@ func (d *Dir) create(o Options) (err error) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	for p := d.dir; parent(p) != p; p = parent(p) {
-		// If an ancestor cannot be synced, the server has not created anything in it, so that error is harmless.
+		// An error that says that an ancestor cannot be synced at all is harmless, because the server has not created
+		// anything in such a directory.
 		if err := d.fs.SyncDir(parent(p)); err != nil && !errno.CannotSync(err) {
 			return fmt.Errorf("data directory: %w", err)
 		}
@@ -248,8 +249,8 @@ func (d *Dir) create(o Options) (err error) {
 	return nil
 }
 
-// refuseContent fails if a directory without an identity has been used before
-// (rule votes-belong-to-directories): if it has records, snapshots, or a meta file that is not empty.
+// refuseContent fails if a directory without an identity has been used before (rule votes-belong-to-directories): if it
+// has records, snapshots, or a meta file with any value other than zero.
 func (d *Dir) refuseContent() error {
 	for _, dir := range []string{d.LogDir(), d.SnapDir()} {
 		names, err := serverFiles(d.fs, dir)

@@ -11,7 +11,8 @@
 //	log/      the write-ahead log
 //	snap/     snapshots
 //	restoring/   exists until a restore into the directory has finished; no server starts before that
-//	set-aside-…  files of a cluster that this server founded alone and no client has used, also in log/ and snap/
+//	set-aside-…  files of a cluster that this server founded alone and that no client has used;
+//	             such files are also in log/ and snap/
 //
 // The identity is the last file written when a directory is created. So a directory without that file either has no
 // acknowledged data, or has lost the file, in which case Open refuses it (rules found-together,

@@ -33,8 +33,8 @@ func (d *Dir) checkFormat() error {
 // supports this format.
 const formatWithoutFile = 2
 
-// writeFormatFile records the format and this program's version. If the disk is full and only the version has changed, it
-// skips the write, so that the server still starts after an upgrade.
+// writeFormatFile records the format and this program's version. If only the version has changed, it ignores a write
+// that fails because the disk is full, so that the server still starts after an upgrade.
 func (d *Dir) writeFormatFile(id Identity) error {
 	format := formats.Number
 	if id.Format3 {

@@ -18,7 +18,7 @@ const (
 	identityBytes   = 52
 
 	// identityVersionFormat3 is the version of the identity file once data format 3 is on. It keeps releases that
-	// ignore the format file from starting. They would otherwise skip the records that they cannot read.
+	// ignore the format file from starting. If such a release started, it would skip the records that it cannot read.
 	identityVersionFormat3 = 3
 )
 

@@ -63,8 +63,9 @@ func (d *Dir) lostLock() bool {
 }
 
 // Reclaim makes sure that the directory is still this server's, before a file is created in place of a deleted one. It
-// returns ErrEmptied if both the lock file and the identity are gone, or if the directory now has the files of another
-// run of the server. Otherwise it takes the lock again.
+// does nothing while the lock file is still in place. If that file was deleted or replaced, Reclaim takes the lock
+// again. It returns ErrEmptied instead if the identity is missing, damaged or another directory's, or if the directory
+// now has the files of another run of the server.
 func (d *Dir) Reclaim() error {
 	if !d.lostLock() {
 		return nil

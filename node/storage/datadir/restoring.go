@@ -12,8 +12,8 @@ import (
 // restore keeps its working files there.
 const RestoringDir = "restoring"
 
-// CheckRestoring returns an error if a restore into dir has begun, and has not finished. No server may start there,
-// because empty servers would bootstrap a cluster with an empty tree.
+// CheckRestoring returns an error if a restore into dir has begun, and has not finished. No server may start in such a
+// directory, because servers that lack the restored data would bootstrap a cluster with an empty tree.
 func CheckRestoring(fsys vfs.FS, dir string) error {
 	mark := path.Join(dir, RestoringDir)
 	if names, _ := fsys.List(dir); !slices.Contains(names, RestoringDir) { // if dir is unreadable, a later step reports that

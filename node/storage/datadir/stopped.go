@@ -9,8 +9,9 @@ import (
 )
 
 // stoppedFile holds the last record of the log at a clean shutdown. Without this file, a log would look complete even
-// if it had lost its newest segment, or was truncated at a point where it had been idle (a seal). The file is valid
-// only for the start whose number it contains, because versions up to 0.4.0 do not update it.
+// if it had lost its newest segment, or was truncated right after a seal, the frame that an idle log writes. The file
+// contains the number of the start that this shutdown ended (Meta.Boots). It is valid only while that start is the
+// latest one, because versions up to 0.4.0 run without updating the file.
 const stoppedFile = "stopped"
 
 const stoppedText = "directory %x\nstart %d\nlast record %016x\n"
@@ -40,7 +41,7 @@ func (d *Dir) Stopped() (last zxid.Zxid, known bool) {
 	if !d.meta.current.Clean {
 		return 0, false
 	}
-	// An error is ignored. Without the file, the server only fails to notice that its log has lost its end.
+	// An error is ignored. The only consequence is that the server would not notice if its log had lost its end.
 	b, _ := vfs.ReadFile(d.fs, d.path(stoppedFile), slotBytes)
 	var incarnation []byte
 	var boots, z uint64

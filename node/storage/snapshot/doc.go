@@ -7,8 +7,7 @@
 //
 // A block's checksum covers its number and its compressed bytes, so damage is detected before decoding.
 //
-// A file with its final name is durable and has been verified (rule keep-good-snapshots): Commit
-// and Install write a temporary file, sync it, read it back, rename it and sync the directory. If
-// one of these steps fails, the directory is unchanged, except for a temporary file that
-// RemoveTemporary removes at the next start.
+// A file with its final name is durable and has been verified (rule keep-good-snapshots): Commit and Install write a
+// temporary file, sync it, read it back, rename it and sync the directory. If the rename or an earlier step fails, the
+// directory is unchanged, except that the temporary file may remain. RemoveTemporary removes it at the next start.
 package snapshot

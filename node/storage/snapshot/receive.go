@@ -47,8 +47,8 @@ func (r *Receiver) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Install verifies the file and durably adds it to this server's snapshots
-// (rule install-all-or-nothing). If it fails before that, it removes the file.
+// Install verifies the file and durably adds it to this server's snapshots (rule install-all-or-nothing). If the file
+// is incomplete, cannot be synced or fails the verification, Install removes it.
 func (r *Receiver) Install() (Info, error) {
 	if r.off != r.size {
 		return Info{}, errors.Join(fmt.Errorf("%w: %d of %d bytes received", ErrLength, r.off, r.size), r.Abort())

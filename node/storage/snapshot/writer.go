@@ -65,7 +65,8 @@ func (w *Writer) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Commit finishes the file, reads it back, and durably gives it its name. If it fails, it removes the file.
+// Commit finishes the file, reads it back, and durably gives it its name. If it fails before the rename, it removes the
+// file.
 func (w *Writer) Commit() (Info, error) {
 	err := w.Finish()
 	for done := false; err == nil && !done; {

@@ -7,9 +7,10 @@ import (
 	"slices"
 )
 
-// Crash returns what remains of m after a power cut. That is everything that Sync and SyncDir covered. rng decides
-// about the rest: each unsynced sector has its old, its current or an intermediate content, and each unsynced creation,
-// rename or removal of a file either survives or is lost. All locks are released. m itself does not change.
+// Crash returns what remains of m after a power cut. Everything that Sync and SyncDir have covered survives. The random
+// generator decides about the rest: each unsynced sector has its old, its current or an intermediate content, and each
+// unsynced creation, rename or removal of a file either survives or is lost. All locks are released. m itself does not
+// change.
 func (m *Memory) Crash(rng *rand.Rand) *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()

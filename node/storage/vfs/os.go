@@ -138,7 +138,8 @@ func (OS) Lock(name string) (io.Closer, error) {
 		return nil, &fs.PathError{Op: "flock", Path: name, Err: err}
 	}
 	holder := strconv.Itoa(os.Getpid()) + "\n"
-	// Overwrite the file before truncating it. If it were emptied first, a full disk might not give it its block back.
+	// Overwrite the file before truncating it. Emptying the file first would free its disk block, and on a full disk
+	// the write might then find no space.
 	if _, err = f.WriteAt([]byte(holder), 0); err == nil {
 		err = f.Truncate(int64(len(holder)))
 	}

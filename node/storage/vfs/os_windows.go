@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// openFile uses an os.Root, because only files that it has opened can be renamed and removed while they are open.
+// openFile uses an os.Root, because only a file that was opened through a Root can be renamed or removed while it is
+// open.
 func openFile(name string, flag int, perm fs.FileMode) (*os.File, error) {
 	root, err := os.OpenRoot(filepath.Dir(name))
 	if err != nil {
@@ -58,7 +59,8 @@ const replaceTimeout = 5 * time.Second
 func rename(oldName, newName string) error {
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		err := markInUse(renameOnce(oldName, newName))
-		// If the open file is the target, Windows may only deny access.
+		// If the file that another program has open is newName, Windows may report "access denied" instead of a sharing
+		// violation.
 		if !errors.Is(err, ErrInUse) && !errors.Is(err, windows.ERROR_ACCESS_DENIED) {
 			return err
 		}

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// Unlinked reports whether the given name no longer leads to an open file or lock, because the file was deleted, moved
-// or replaced. Writes to such a file succeed, but are lost when the process ends. Unlinked returns false if it cannot
-// tell. A File that wraps another File must have a method Unwrap that returns the inner one.
+// Unlinked reports whether the given name no longer leads to the given open file or lock, because the file was deleted,
+// moved or replaced. Writes to such a file succeed, but are lost when the process ends. Unlinked returns false if it
+// cannot tell. A File that wraps another File must have a method Unwrap that returns the inner one.
 func Unlinked(open io.Closer, name string) bool {
 	switch f := open.(type) {
 	case osFile:

@@ -71,8 +71,8 @@ type FS interface {
 	Lock(name string) (io.Closer, error)
 }
 
-// WriteFile durably writes data to name, or leaves the old content. It uses a temporary file
-// name+".tmp", which a crash may leave behind.
+// WriteFile durably replaces the content of the named file. After a failure or a crash, the file has either the old or
+// the new content, never a mix. It uses a temporary file name+".tmp", which a crash may leave behind.
 func WriteFile(fsys FS, name string, data []byte) error { return atomicfile.WriteIn(fsys, name, data) }
 
 // ReadFile returns the content of a small file. It refuses a file longer than limit.

@@ -30,7 +30,7 @@ func (p *packer) pack(records []byte) []byte {
 	return block
 }
 
-// unpacker decompresses blocks. It allocates its buffer for the first one.
+// unpacker decompresses blocks. It allocates its buffer only when it gets the first block.
 type unpacker struct{ buf []byte }
 
 // unpack returns the records in a block, valid until the next call. It refuses a block that claims

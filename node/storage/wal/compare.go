@@ -81,7 +81,8 @@ func (l *Log) Has(p Position) (bool, error) {
 
 // IsSupplanted reports whether the log's directory has the files of another log now, for example because a disk was
 // mounted there. The log must not be changed in that case, because it removes and replaces files by name, and would
-// destroy the other log's files (rule destroy-nothing-unread). A copy of this log does not count.
+// destroy the other log's files (rule destroy-nothing-unread). If the files are a copy of this log, IsSupplanted
+// returns false.
 func (l *Log) IsSupplanted() (bool, error) {
 	l.mu.Lock()
 	active, known := l.active(), l.landmarks
@@ -106,9 +107,10 @@ func (l *Log) IsSupplanted() (bool, error) {
 		if isCopy, err = l.Has(end); err == nil {
 			return !isCopy, nil
 		}
-		// The files end before the active segment. Earlier segments are not open, so their names may lead to the other log.
-		// Compare the files with the remembered landmarks instead.
 	} else if err == nil {
+		// The files in the directory end before the active segment. Log.Has cannot be used, because it would open an
+		// earlier segment by its name, which may now lead to the other log. Compare the files with the remembered
+		// landmarks instead.
 		if isCopy, err = known.recognize(l.fs, l.o.Dir, end.Zxid); isCopy {
 			return false, nil
 		}

@@ -13,10 +13,10 @@ import (
 // rebuildBatch is how much of a segment rebuild copies with one write.
 const rebuildBatch = 1 << 20
 
-// rebuild copies the records of src up to and including z into a new segment with the same base, which is not installed
-// yet. It returns the chain hash at z. It keeps the boundaries of frames, because other frames might compress worse and
-// exceed the size of the file. Only the frame with z can become longer, if its remaining records are no longer worth
-// compressing. It grows by at most an eighth of frameTarget.
+// rebuild copies the records of src up to and including z into a new segment with the same base, but does not install
+// that segment. It returns the chain hash at z. It keeps the boundaries of frames, because records that are grouped
+// differently might compress worse, and no longer fit into the file. Only the frame with z can become longer, if its
+// remaining records are no longer worth compressing. It grows by at most an eighth of frameTarget.
 func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 	h := src.header
 	h.generation = l.generation + 1
@@ -82,7 +82,8 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 	}
 	i := l.segmentOf(z)
 	later, old, active := slices.Clone(l.segs[i+1:]), l.segs[i], l.active()
-	// Open the old segment first. Otherwise one of its readers could open the file that replaces it.
+	// Keep the old segment's file open from here on. If it were closed, a reader of that segment would open it by name,
+	// and could get the new file that replaces it.
 	if err := l.hold(old); err != nil {
 		return err
 	}

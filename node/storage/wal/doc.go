@@ -1,8 +1,8 @@
 // Package wal implements the write-ahead log: records in order, in segment files.
 //
-// A segment "log.<16 hex digits>" is named after its base, the zxid before its first record, so it
-// can be prepared before that record exists. It begins with a header of one sector, followed by
-// frames. A frame is a header and complete records:
+// A segment "log.<16 hex digits>" is named after its base, the zxid before its first record, so it can be prepared
+// before its first record exists. It begins with a header of one sector, followed by frames. A frame is a header and
+// complete records:
 //
 //	magic u32 | crc32c u32 | generation u64 | durable u64 | length u32 | count u32 | committed u64 | records
 //
@@ -14,9 +14,10 @@
 // compressed. That bounds how much a reader decompresses at a time.
 //
 // The field 'durable' is the offset up to which the segment was known to be durable when the frame was written. The
-// field 'committed' is a record that was known to be committed by then, so that a restarted server can apply it without
-// waiting for a leader. When the log is idle, it writes a frame without records (a seal), which stores these two
-// values. Every new segment has a new generation, so old frames in a recycled file are never mistaken for content.
+// field 'committed' is the zxid of a record that was known to be committed by then, so that a restarted server can
+// apply the records up to that one without waiting for a leader. When the log is idle, it writes a frame without
+// records (a seal), which stores these two values. Every new segment has a new generation, so old frames in a recycled
+// file are never mistaken for content.
 //
 // # What is durable when
 //

@@ -90,7 +90,7 @@ type inspection struct {
 	after           zxid.Zxid // the last record that fn got
 }
 
-// read passes to fn the committed records that an earlier try has not passed yet.
+// read passes the committed records to fn, except those that an earlier try has already passed.
 func (i *inspection) read() error {
 	l, _, err := inspect(i.fs, Options{Dir: i.dir}.withDefaults())
 	if err != nil {

@@ -284,8 +284,8 @@ func (l *Log) Seal() error {
 	return l.syncFrames()
 }
 
-// SealLazily is like Seal, but does not sync the seal. Readers see it at once, and it survives the end of the process. It survives a
-// power cut after the Sync of the next records, or after Seal.
+// SealLazily is like Seal, but does not sync the seal. Readers see it at once, and it survives the end of the process.
+// It is safe from a power cut only once later records have been synced, or Seal has been called.
 func (l *Log) SealLazily() error {
 	if err := l.Sync(); err != nil || l.sealed {
 		return err
@@ -312,7 +312,7 @@ func (l *Log) writeSeal(syncNext bool) error {
 	return nil
 }
 
-// errUnfinished prevents the shutdown from counting as clean. After a clean shutdown, the next start would mistake the
+// errUnfinished prevents the shutdown from counting as clean. If it counted as clean, the next start would mistake the
 // partial write for damage.
 var errUnfinished = errors.New("the log ends with a write for which the disk had no room")
 

@@ -32,8 +32,8 @@ func (l *Log) purge() error {
 	return nil
 }
 
-// renameSpare gives a new, durable segment its final name in place of its name as a spare file. If another program has
-// the spare file open, a copy of it gets the final name, and the next purge removes the spare.
+// renameSpare gives a new, durable segment its final name. Until then, its file has the name of a spare. If another
+// program has the spare file open, a copy of it gets the final name, and the next purge removes the spare.
 func (l *Log) renameSpare(s *segment) error {
 	name := segmentName(s.base)
 	err := l.fs.Rename(l.path(s.name), l.path(name))

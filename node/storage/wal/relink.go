@@ -48,8 +48,9 @@ func (l *Log) NoteDeleted() {
 	l.mu.Lock()
 	older := slices.Clone(l.segs[:len(l.segs)-1])
 	l.mu.Unlock()
-	// A log archive calls this every second, and may have thousands of files on a network file system, so list the directory
-	// once. If that fails, each file is looked up.
+	// A log archive calls this every second, and may have thousands of files on a network file system, so list the
+	// directory once instead of looking up every file. If the listing fails, the loop below looks up each file after
+	// all.
 	listed, _ := l.fs.List(l.o.Dir)
 	for _, s := range older {
 		if _, found := slices.BinarySearch(listed, s.name); found {
@@ -68,9 +69,9 @@ func errUnlinked(name string) error {
 	return fmt.Errorf("%s was deleted or replaced while this server had it open", name)
 }
 
-// Relink copies the active segment, which is still open, to a new file with its name, and creates the log's directory
-// if that is missing. The segment counts as damaged, because older segments may have been deleted too, and only a
-// snapshot can replace them. As with Append, the log stays usable if the disk is full.
+// Relink copies the active segment, which is still open, to a new file that gets the segment's name, and creates the
+// log's directory if that is missing. The segment counts as damaged, because older segments may have been deleted too,
+// and only a snapshot can replace them. As with Append, the log stays usable if the disk is full.
 //
 // Relink replaces any file that now has the segment's name, so the caller must first check that IsSupplanted returns
 // false.

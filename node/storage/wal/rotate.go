@@ -88,9 +88,9 @@ func (l *Log) begin(h header) (*segment, error) {
 	return &segment{header: h, name: next.name, f: next.f, end: segmentHeader, users: 1}, nil
 }
 
-// install makes a segment durable, and then atomically part of the log. It replaces a segment with
-// the same base. The directory is synced before any record in the segment can be acknowledged
-// (rule durable-before-heard). If it fails, it closes the segment's file.
+// install makes a segment durable, and then atomically part of the log. If the log has a segment with the same base, s
+// replaces it. The directory is synced before any record in the segment can be acknowledged
+// (rule durable-before-heard). If install fails, it closes the segment's file.
 //
 // Replacing a segment loses nothing: the old segment either has no records (rotate), or was copied into s (rebuild), or
 // is being discarded by TruncateAfter or Rebase.

@@ -107,8 +107,8 @@ func (l *Log) hold(s *segment) error {
 
 // open opens the file of s for a caller that has counted itself among the users. After an error, the caller no longer counts.
 //
-// A disk may block in open, so Log.mu is free during that call (rule no-disk-under-a-lock). If the segment leaves the log in the
-// meantime, its name may belong to another file or to none, and open returns ErrTrimmed.
+// Opening a file may block on the disk, so Log.mu is not held during that operation (rule no-disk-under-a-lock). If the
+// segment leaves the log in the meantime, its name may belong to another file or to none, and open returns ErrTrimmed.
 func (l *Log) open(s *segment) error {
 	l.mu.Lock()
 	isOpen := s.f != nil

@@ -31,7 +31,8 @@ const (
 func DataDirectory(settings Settings) string {
 	s := newSearch(settings)
 	for _, other := range s.Alternatives {
-		// Choose it even if its server still runs, as during a restart. This start then fails at the lock, and serves no empty tree.
+		// Choose the alternative even if a server still runs in it, as during a restart. This start then fails to get
+		// the directory's lock, which is better than serving an empty tree.
 		if other.Then == Continue && s.isUnused() && s.hasThisServer(other.Dir) {
 			return other.Dir
 		}

@@ -6,8 +6,9 @@
 //
 //  1. The server switches to the log in dataLogDir only if that log is proven to have all of the server's records. Without that
 //     proof, the server keeps the linked log, and reports that it does. If the log in dataLogDir has later or different writes,
-//     either choice could lose some, so the server refuses to start. Different writes are no obstacle while another server is
-//     running with them, because they are that server's.
+//     either choice could lose some, so the server refuses to start. There is one exception: if the log in
+//     dataLogDir has different writes and another server is running with it, those writes belong to that server, so
+//     this one starts with the linked log.
 //  2. A linked folder belongs to the data directory that used it last.
 //  3. A log that is known to lack this server's records is never used.
 //
@@ -47,7 +48,8 @@ type Settings struct {
 	ZooCfg bool
 	// Alternatives are the other data directories that the operator may have meant.
 	Alternatives []Alternative
-	// Restores says that the caller is the restore that has marked Data as being restored, so the mark is no error.
+	// Restores says that the caller is the restore that is filling Data. In that case, the mark of an unfinished
+	// restore (datadir.RestoringDir) is expected, and causes no error.
 	Restores bool
 }
 

@@ -54,7 +54,7 @@ func (s *search) ageOf(log string) (age, error) {
 		// A log that cannot be read to its end proves nothing, so assume the worst.
 		return behind, end.Err
 	case stopIsKnown && end.Last.Zxid == stoppedAt:
-		// A clean stop records the last zxid, so nothing is missing.
+		// The log ends with the zxid that the clean stop has recorded, so nothing is missing.
 		return current, nil
 	case start < s.stamp.Start && (start > 0 || epoch < meta.Accepted):
 		// The log has missed a start. A missing stamp (start 0) is not enough to show that, because the operator may have moved

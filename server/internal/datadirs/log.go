@@ -63,7 +63,8 @@ func (s *search) chooseLog() error {
 		}
 	}
 	if !s.found.Relink && !exists(s.link) {
-		// With an empty log, the server would vote as if it had never acknowledged its writes.
+		// The log is missing. If the server began with an empty one, it would vote as if it had never acknowledged its
+		// writes.
 		return s.missing(cmp.Or(s.found.Target, s.link))
 	}
 	return nil
@@ -114,8 +115,9 @@ func (s *search) chooseOfTwo(wanted string) error {
 	return nil
 }
 
-// chooseNewLog places the log of a server that has none. It refuses if it finds a server's files where a new server has none,
-// because a wrong or missing mount would otherwise give clients an empty tree.
+// chooseNewLog places the log of a server that has none. It returns an error if the data directory is new, but
+// dataLogDir already has a server's files, or the two directories seem to be swapped, because a wrong or missing mount
+// would otherwise give clients an empty tree.
 func (s *search) chooseNewLog(wanted string) error {
 	misplaced := filepath.Join(s.Data, inLogDir)
 	if isNew(s.Data) && (wanted != "" && !isNew(s.LogDir) || holdsLog(misplaced) && isNew(filepath.Dir(misplaced))) {
@@ -123,7 +125,8 @@ func (s *search) chooseNewLog(wanted string) error {
 			"or dataDir and dataLogDir. For a new server, name empty folders", s.Data)
 	}
 	if isNew(s.Data) && holdsLog(wanted) {
-		// Refuse before linking. Otherwise an operator who empties the data directory would get the same old log at every start.
+		// Refuse before the link is created. If the server linked to this old log, it would do so again at every start,
+		// however often the operator emptied the data directory.
 		return fmt.Errorf("%s has the log of a server, but %s has none of that server's other data. If that is a disk of its own, "+
 			"mount it. To start without the data, move the content of %s away, too, and keep it: it may be the only copy of some writes. "+
 			"The old data can be read once its link 'log' leads there",

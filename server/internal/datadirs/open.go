@@ -16,7 +16,8 @@ import (
 // is in the data directory.
 func Open(s Settings) (found Found, lock io.Closer, err error) {
 	if !isNew(s.Data) {
-		// A server that still runs here could add a record after Find has compared the logs.
+		// Lock the data directory, because a server that still runs in it could add a record after Find has compared
+		// the logs.
 		own, err := vfs.OS{}.Lock(filepath.Join(s.Data, "lock"))
 		if err != nil {
 			return found, nil, fmt.Errorf("data directory: %w", err)
@@ -52,7 +53,7 @@ func (f Found) lockLog() (io.Closer, error) {
 	return vfs.OS{}.Lock(f.LockFile)
 }
 
-// relink replaces the link durably: if the old one returned after a power cut, it would lead to an outdated log.
+// relink replaces the link durably: if the old link reappeared after a power cut, it would lead to an outdated log.
 func relink(data, target string) error {
 	link := filepath.Join(data, "log")
 	if target == "" {

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/files"
 )
 
-// otherOwner returns the data directory that has used a folder last, if that is another server's directory and its
-// entry with the given name still leads to the folder. Otherwise it returns "".
+// otherOwner returns the data directory that has used a folder last, if that is another server's directory and still
+// links to the folder under the given name, "log" or "snap". Otherwise it returns "".
 func (s *search) otherOwner(folder, name string) string {
 	if owner := dirowner.Read(folder).Directory; s.isOtherUser(owner, folder, name) {
 		return owner
@@ -42,7 +42,8 @@ func (s *search) checkOwner(log string) error {
 		// promised to leaders.
 		return s.continuedBy("the server of "+owner, log)
 	case owner != "" && !isNamed:
-		// Only a copied link leads to the log. A start would append to the original's log, which no setting asks for.
+		// Only a copied link leads to the log. If this server started, it would append to the log of the original
+		// directory, although no setting asks for that.
 		return s.sharedWith(owner, "log")
 	case owner != "":
 		// This is a move of dataDir: the owner has stopped, this copy is current, and the settings name the log.

@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// CheckEmpty returns an error if the directories have data, so that a restore must not fill them. The files of an
-// interrupted restore do not count as data. CheckEmpty only reads.
+// CheckEmpty returns an error if the directories have data, in which case a restore must not write into them. The files
+// of an interrupted restore do not count as data. CheckEmpty only reads.
 func CheckEmpty(settings Settings) error {
 	found, err := newSearch(settings).findData()
 	if err != nil {

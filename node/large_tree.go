@@ -19,8 +19,8 @@ func (n *Node) raiseLimitForLargeTree() {
 }
 
 // limitForLargeTree returns the limit for a server that has opened a tree of this size. If the tree exceeds treeShare
-// by no more than an eighth, the limit is just treeShare. Otherwise a client that leaks znodes would get a higher limit
-// at every restart.
+// by no more than an eighth, the limit is just treeShare. Without that tolerance, a client that leaks znodes would get
+// a higher limit at every restart.
 func limitForLargeTree(bytes, defaultLimit, memory int64) int64 {
 	if bytes <= defaultLimit {
 		return defaultLimit

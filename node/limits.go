@@ -67,8 +67,9 @@ func (n *Node) limitHistory(bytes *int64, of, setting string, memory resources.M
 }
 
 // setDefaultLimits sets the limits that the operator has not set (design note "An upgrade keeps the default limits"). A
-// follower holds two trees while it installs a snapshot, so the tree may take only half of its memory; it has no
-// clients at that time. A server that is alone never installs a snapshot, so its tree may be larger.
+// follower holds two trees while it installs a snapshot, so one tree may take only half of the memory for the state.
+// The two trees may fill that memory, because the follower has no clients at that time. A server that is alone never
+// installs a snapshot, so its tree may be larger.
 func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone bool) {
 	shared := sharedMemory(memory)
 	switch {
@@ -94,16 +95,17 @@ func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone boo
 // trees would leave too little for the overhead.
 func treeShare(memory int64) int64 { return memory / 8 * 3 }
 
-// withoutOverhead returns how much memory the state may take. The overhead is overheadBytes, but between 1/4 and 3/8 of
-// the memory.
+// withoutOverhead returns how much memory the state may take. The overhead is overheadBytes, but at least 1/4 and at
+// most 3/8 of the memory.
 func withoutOverhead(memory int64) int64 {
 	overhead := min(max(memory/4, overheadBytes), memory/8*3)
 	return memory - overhead
 }
 
-// sharedMemory returns the amount of memory from which the default limits are computed. If the limit is a cgroup's soft
-// limit (memory.high), it includes what the process may use beyond that before the OOM killer ends it. Exceeding a soft
-// limit can nearly stop a server. But existing trees rely on these defaults, so watchSoftLimit only warns.
+// sharedMemory returns the amount of memory from which the default limits are computed. If the process has a cgroup's
+// soft limit (memory.high), the result also includes what the process may use beyond that limit before the OOM killer
+// ends it, up to twice the limit in all. Exceeding a soft limit can nearly stop a server. But existing trees rely on
+// these defaults, so watchSoftLimit only warns.
 func sharedMemory(memory resources.MemoryLimit) int64 {
 	return memory.Bytes + min(memory.Tolerated, memory.Bytes)
 }

@@ -10,9 +10,8 @@ import (
 
 // loop runs the event loop, one step at a time. Normally the loop's own goroutine steps the engine,
 // when it is woken and when a tick is due. But a goroutine that has new input takes the step itself
-// if mu is free and the load is low (design note "Under low load, input runs the event loop"). Only
-// the loop's goroutine waits for the lock, and no goroutine holds it for longer than one step,
-// which never waits.
+// if mu is free and the load is low (design note "Under low load, input runs the event loop"). Only the loop's
+// goroutine ever waits for mu. No goroutine holds mu for longer than one step, and a step never waits for anything.
 type loop struct {
 	engine *engine.Engine
 	host   worker.Host
@@ -88,8 +87,8 @@ func (l *loop) wakeBy(at time.Duration) {
 	l.alarm.Reset(at - now)
 }
 
-// wake makes the engine run another step. If the argument is true, the lock is free and the load is low, the calling
-// goroutine runs the step; otherwise the loop's goroutine does.
+// wake makes the engine run another step. The calling goroutine runs the step itself if three conditions hold: the
+// argument is true, the lock is free, and the load is low. In all other cases, the loop's goroutine runs it.
 func (l *loop) wake(now bool) {
 	if !now || l.engine.Busy() || !l.mu.TryLock() {
 		l.signalLoop()

@@ -29,7 +29,8 @@ func (n *Node) recover() (zab.Recovered, error) {
 	o.Incarnation, o.Others, o.Together, o.State = newIncarnation(), n.opt.hasOtherVoters(), runConcurrently, n.opt.State
 	o.HistoryBytes = n.opt.HistoryBytes
 	d, recovered, rec, found, err := disk.Open(o)
-	// Drop the reference. Otherwise it would keep this tree in memory after a snapshot from the leader has replaced it.
+	// Drop the reference, so that it does not keep this tree in memory after a snapshot from the leader has replaced
+	// it.
 	n.opt.State = nil
 	if err != nil {
 		return rec, err
@@ -81,7 +82,8 @@ func runConcurrently(tasks ...func()) {
 // after which Docker kills a container that it stops.
 const saveTimeout = 8 * time.Second
 
-// saveState writes a last snapshot, so that the next start need not replay the log, or read damaged files.
+// saveState writes a last snapshot, so that the next start needs neither to replay a long log nor to read damaged
+// files. It writes none if the log is short and nothing is damaged.
 func (n *Node) saveState() {
 	damaged, err := n.disk.PrepareStop()
 	if err != nil {

@@ -34,8 +34,8 @@ func (m *Monitor) listsZnodes(name string) bool {
 	return slices.Contains(ListingZnodes, name) && m.accessRules() != nil
 }
 
-// refuseListing returns the refusal for a four-letter word that the client may not use, or "" if it may. c is nil if this
-// process itself is asking.
+// refuseListing returns a refusal if a four-letter word lists znodes and the client may not use it. It returns "" in
+// all other cases. c is nil if this process itself is asking.
 func (m *Monitor) refuseListing(word string, c *clients.Conn) string {
 	if c == nil || !m.listsZnodes(word) {
 		return ""

@@ -100,8 +100,8 @@ var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp
 
 func emptyResponse(*Monitor, *http.Request) (object, error) { return nil, nil }
 
-// Commands is like CommandsFrom, but for a caller that knows nothing about its clients' connections. So only a login
-// gives these clients rights.
+// Commands is like CommandsFrom, but for a caller that knows nothing about the connections on which HTTP requests
+// arrive. So the sender of a request gets rights only from its login, and none from its connection.
 func (m *Monitor) Commands(path string, trees Trees) http.Handler {
 	return m.CommandsFrom(path, trees, func(*http.Request) auth.Connection { return auth.Connection{} })
 }

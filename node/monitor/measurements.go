@@ -63,7 +63,7 @@ type percentile struct {
 // addDurations adds a summary of durations.
 func (list *measurements) addDurations(name string, h latency.Histogram) { list.gauge(name, inMs(h)) }
 
-// addPercentiles adds a summary of durations, of which mntr also shows percentiles.
+// addPercentiles is like addDurations, but mntr also shows the percentiles of the summary.
 func (list *measurements) addPercentiles(name string, h latency.Histogram) {
 	at := func(fraction float64) int64 { return h.Quantile(fraction).Milliseconds() }
 	s := inMs(h)

@@ -32,7 +32,7 @@ func (o *observations) add(code diagnosis.Code, format string, args ...any) {
 }
 
 // observe returns what is wrong with this server. It does not wait for the disk. Anyone may read the result, so it
-// names no client, and only znodes that the asking client could list. The argument may be nil.
+// names no client, and it names a znode only if the asking client could list that znode. The argument may be nil.
 func (m *Monitor) observe(asker *clients.Conn) observations {
 	found := observations(m.engine.Observations())
 	now := m.counts()

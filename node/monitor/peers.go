@@ -16,7 +16,8 @@ import (
 const (
 	// peersEvery is how often the monitor looks for link probes that are due, and for failed dials.
 	peersEvery = 5 * time.Second
-	// outageLogEvery is how often the monitor logs failed dials again, unless their number has grown.
+	// outageLogEvery is how often the monitor logs failed dials again. If their number has grown, it logs them at the
+	// next check.
 	outageLogEvery = time.Minute
 )
 
@@ -35,8 +36,8 @@ func (w *peerWatch) wake() {
 }
 
 // WatchPeers does two jobs. While this server leads, it makes the other voters probe the links to each other, which
-// they would need after the next election. While this server has no leader, it logs the failed dials. It returns when
-// the server has ended and t is closed.
+// they would need after the next election. While this server has no leader, it logs the failed dials. WatchPeers
+// returns once the server has ended and the running probes have finished. Closing t ends those probes.
 func (m *Monitor) WatchPeers(t *peer.Transport) {
 	m.peers.transport.Store(t)
 	var probes sync.WaitGroup

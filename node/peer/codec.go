@@ -212,8 +212,8 @@ func (e *encoder) flag(b bool) {
 	e.uint(v)
 }
 
-// messages decodes the payload of a frame that the given server has sent, and calls fn for each message in order. Runs,
-// Config and Payload alias the payload.
+// messages decodes the payload of a frame that the given server has sent, and calls fn for each message in order. The
+// fields Runs, Config and Payload of each message share their memory with the frame.
 func (d *decoder) messages(from zxid.ServerID, fn func(*zab.Message) error) error {
 	known := func(kind uint64) bool { return kind <= math.MaxUint8 && layoutOf(zab.Kind(kind)).known }
 	return d.each(known, func(kind uint64, elements int) error {

@@ -50,7 +50,7 @@
 //	snapshot end 50       crc32c        acknowledge 51  bytes written, finished
 //	snapshot offer 52     bytes kept    resume 53  size (both since 0.4.0)
 //
-// Additional elements at the end are ignored. Messages of unknown types are dropped and counted.
+// Additional elements at the end are ignored. Messages of unknown types are dropped.
 //
 // # Order
 //
@@ -62,7 +62,7 @@
 //
 // # Limits
 //
-// No call of a Transport blocks. A link is closed if its queue exceeds 64 MiB. A full election
-// queue drops its oldest heartbeat. A snapshot is at most 2 MiB ahead of the receiver's disk.
-// Dials to different peers never wait for each other.
+// No method of a Transport blocks, except Ask, TryLink and Close. A link is closed if its queue exceeds 64 MiB. A full
+// election queue drops its oldest heartbeat. A snapshot is at most 2 MiB ahead of the receiver's disk. Dials to
+// different peers never wait for each other.
 package peer

@@ -96,7 +96,8 @@ func (s *electionSender) forbidDirect() (unsent []byte) {
 	return unsent
 }
 
-// push queues m. If the queue is full, it drops the oldest heartbeat, because a newer one replaces it.
+// push queues m. If the queue is full, it drops the oldest heartbeat, because a newer one replaces it. If the queue has
+// no heartbeat, it drops the oldest message.
 func (s *electionSender) push(m *election.Message) {
 	copied := *m
 	copied.Heard = slices.Clone(m.Heard)
@@ -175,8 +176,8 @@ func (s *electionSender) dropQueued() {
 	}
 }
 
-// noteDialled records the incarnation of the server that has answered a dial. If a machine with the same number but
-// another incarnation has connected to this server since h was checked, it reconnects.
+// noteDialled records the incarnation of the server that has answered a dial. It makes the sender reconnect if a
+// machine with the same number but another incarnation has connected to this server since h was checked.
 func (s *electionSender) noteDialled(h *Hello) {
 	s.mu.Lock()
 	s.dialled = h.Incarnation

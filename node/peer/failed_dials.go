@@ -61,8 +61,8 @@ func describeFailure(address string, step dialStep, err error) string {
 	return fmt.Sprintf("at %s: the %s failed: %s", address, step, repeatedWords.ReplaceAllString(err.Error(), ""))
 }
 
-// failedDialLifetime is how long a failed dial is reported. It must expire, because a leader_port may never be dialled
-// again.
+// failedDialLifetime is how long a failed dial is reported. The report must expire, because a leader_port may never be
+// dialled again.
 const failedDialLifetime = time.Minute
 
 // failedDials remembers the last dial of each peer's ports, if that dial has failed recently.

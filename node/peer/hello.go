@@ -101,7 +101,8 @@ type Hello struct {
 }
 
 // appendHello encodes [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row,
-// proof, progress, votes as of, realms, flags]. Of the last four, it leaves out trailing zeros.
+// proof, progress, votes as of, realms, flags]. The last four elements are optional: it leaves one out if that element
+// and all after it are 0.
 func appendHello(dst []byte, h *Hello) []byte {
 	e := newEncoder(dst)
 	var flags uint64

@@ -16,8 +16,8 @@ import (
 )
 
 // A probe tests in advance whether a follower could connect to another server's leader_port, should that server become
-// the leader. The probing connection ends before the hello. So it replaces no link, and no release logs it if it
-// succeeds (design note "The next election is tried in advance").
+// the leader. The probing connection ends before the hello. So it replaces no link, and the probed server does not log
+// a successful probe, whichever release it runs (design note "The next election is tried in advance").
 const (
 	// These texts are the question that asks for a probe, and the beginning of its reply. Releases before 0.13.0 send a
 	// different reply.
@@ -43,7 +43,8 @@ func (t *Transport) TryLink(follower, candidate zxid.ServerID) (obstacle string)
 	return obstacle
 }
 
-// answerQuestion answers the question from TryLink itself, and passes all others to Options.Answer.
+// answerQuestion handles a question from another server. If TryLink has sent the question, it probes and replies. It
+// passes all other questions to Options.Answer.
 func (t *Transport) answerQuestion(from zxid.ServerID, text []byte) []byte {
 	var candidate zxid.ServerID
 	if _, err := fmt.Sscanf(string(text), probeQuestion, &candidate); err != nil {

@@ -49,7 +49,7 @@ func (s *partials) open(l *link, in *incoming) (*partial, error) {
 	sameSnapshot := p != nil && p.from == l.peer && p.zxid == in.zxid && p.size == in.size
 	if sameSnapshot && in.resumeOffset == p.written {
 		s.mu.Unlock()
-		p.sink.(ResumableSink).Resume(l.id) //nolint:forcetypeassert // keep has checked it
+		p.sink.(ResumableSink).Resume(l.id) //nolint:forcetypeassert // partials.keep has checked it
 		return p, nil
 	}
 	if p != nil {

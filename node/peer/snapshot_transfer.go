@@ -10,9 +10,9 @@ import (
 )
 
 // A snapshot is sent as begin, chunks and end. The receiver acknowledges what it has written, and the sender
-// is at most SnapshotWindowBytes ahead. So the receiver's reader never waits for its disk, and pings arrive
-// even if the disk is slow (rule pings-overtake). The link's other messages wait at the sender until the
-// receiver has finished.
+// is at most SnapshotWindowBytes ahead. So the goroutine that reads the link at the receiver never waits for the disk,
+// and pings arrive even if the disk is slow (rule pings-overtake). The link's other messages wait at the sender until
+// the receiver has finished.
 
 // outgoing is a snapshot to send.
 type outgoing struct {

@@ -40,8 +40,8 @@ func (r *Replica) reportBacklog() { r.core.SetBacklog(r.state.Zxid, r.backlog.by
 // messages in between.
 const applyCostMax = 25_000
 
-// Apply applies committed records up to applyCostMax and reports whether more are left. The caller holds the
-// tree's lock.
+// Apply applies committed records until their total cost reaches applyCostMax, and reports whether more are left. The
+// caller holds the tree's lock.
 func (r *Replica) Apply(sink Sink) (more bool) {
 	costMax := cmp.Or(r.opt.ApplyCostMax, applyCostMax)
 	cost := 0

@@ -27,8 +27,8 @@ const (
 	compareEvery clock.Millis = 5000
 	// firstComparisonAfter gives the followers of a new leader time to catch up.
 	firstComparisonAfter clock.Millis = 1000
-	// mismatchLasts is how long a mismatch is reported unless another round finds it again. It is long enough for the
-	// report to survive a change of leader.
+	// mismatchLasts is how long a mismatch is reported after the last round that has found it. It is long enough for
+	// the report to survive a change of leader.
 	mismatchLasts = 3 * compareEvery
 )
 

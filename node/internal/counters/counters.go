@@ -38,7 +38,7 @@ type Counters struct {
 	BadHandshakes atomic.Uint64 // failed TLS handshakes
 	Handshaking   atomic.Int64  // connections that are in the middle of a TLS handshake
 	WatchBytes    atomic.Uint64 // bytes of the watch events that were sent
-	Replays       atomic.Uint64 // renewals of watches that were sent the events that they had missed, if any
+	Replays       atomic.Uint64 // renewals of watches for which the server replayed any missed events
 	ReplaysShort  atomic.Uint64 // renewals for which the history did not reach back far enough
 	Reads, Writes latency.Meter
 	Watchers      [5]latency.Numbers                        // how many clients each event was for, by its type

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Namespaces counts only the first namespacesMax children of the root node that clients use, and none with a very long
-// name.
+// These constants limit what the type Namespaces counts. Of the children of the root node, it counts only the first
+// namespacesMax that clients use. It skips a child whose name is longer than namespaceBytesMax.
 const (
 	namespacesMax     = 256
 	namespaceBytesMax = 256
@@ -68,7 +68,7 @@ func CountQuotaExceeded(n *Namespaces, path []byte) {
 	n.change(string(namespaceOf(path)), func(namespace *Namespace) { namespace.QuotaExceeded++ })
 }
 
-// namespaceOf returns the first component of a path, or nothing if it is too long.
+// namespaceOf returns the first component of a path, or nil if that component is too long.
 func namespaceOf(path []byte) []byte {
 	if len(path) == 0 {
 		return nil

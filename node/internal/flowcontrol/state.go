@@ -8,8 +8,8 @@ type State struct {
 	reader      reader
 	readerUntil int64 // when a reader that is behind becomes overdue or stalled; see NoteFullOutput
 
-	// deferred is set if the first request in the queue could be answered, but the connection's last step lacked the
-	// state's lock, the time or the memory to do so.
+	// deferred is set if the first request in the queue could be answered, but the connection's last step did not do
+	// so. That step did not hold the lock of the server's replicated state, or it ran out of time or memory.
 	deferred bool
 }
 
@@ -28,8 +28,8 @@ const (
 	stalled          // the output has been full for ReaderTimeout, and further requests are only queued
 )
 
-// ReaderTimeout is how long, in nanoseconds, full output keeps the server from reading. Clients that read all the time
-// seldom need that long.
+// ReaderTimeout is how long, in nanoseconds, the server stops reading from a client whose output is full. A client that
+// keeps reading its replies seldom leaves the output full for that long.
 const ReaderTimeout = 100_000_000
 
 // Backlog is what a connection has accepted, but not yet answered or sent.

@@ -48,7 +48,8 @@ func (l *Link) Finish(obstacle string) {
 // Blocked reports whether the last probe has failed.
 func (l *Link) Blocked() bool { return l.obstacle != "" }
 
-// Pending reports whether the link is new, or its result older than the last Links.Demand.
+// Pending reports whether a result is still awaited: either the link is new and has none yet, or its result comes from
+// a probe that began before the last Links.Demand.
 func (l *Link) Pending() bool { return l.demanded || l.answering }
 
 func (l *Link) interval() clock.Millis {

@@ -21,9 +21,10 @@ type Receipt struct {
 	reply   []byte
 }
 
-// Frames returns the frames of the receipts, but only if the client has every identity that their writers had. The ACLs
-// and access rules allowed those identities to see the results, and not everyone who knows the session's password. The
-// one exception is a writer's IP address, which the client need not have if hasRightsOf returns true for it.
+// Frames returns the frames of the receipts, but only if the client has every identity that their writers had. Knowing
+// the session's password is not enough, because the ACLs and access rules allowed only those identities to see the
+// results. There is one exception: the client need not have a writer's IP address if hasRightsOf returns true for that
+// address.
 func Frames(receipts []Receipt, client tree.Identities, hasRightsOf func(netip.Addr) bool) (frames [][]byte, allowed bool) {
 	has := map[tree.Identity]bool{}
 	for _, id := range client.List() {
@@ -63,8 +64,8 @@ func (r *Receipt) frame() []byte {
 }
 
 // writes maps the operation of a transaction to that of its request, for the requests whose replies every server can
-// compute. It has 0 for all other operations. A connection cannot be resumed if its client lacks the reply to such
-// another operation.
+// compute. It has 0 for all other operations. A connection cannot be resumed if its client still lacks the reply to one
+// of those other operations.
 var writes = byTransaction(wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents,
 	wire.OpDelete, wire.OpDeleteRecursive, wire.OpSetData, wire.OpSetACL, wire.OpMulti,
 	wire.OpKeeperCheckNotExists, wire.OpCreateIfNotExists, wire.OpRemoveRecursive, wire.OpCheckStat, wire.OpTryRemove)

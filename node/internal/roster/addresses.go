@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Any server can claim a member's number, and with other DNS servers even its host name. So this server dials the
-// member's address, and notes which data directory answers there (rule a-number-is-no-identity).
+// Any server can claim a member's number. If it uses other DNS servers, it can even have the member's host name. So
+// this server dials the member's address, and notes which data directory answers there (rule a-number-is-no-identity).
 
 // parsedLine is a parsed line of /zookeeper/config.
 type parsedLine struct {
@@ -100,7 +100,8 @@ func (a *addresses) expected() []string {
 }
 
 // verified reports whether a data directory has answered at one of its server's expected addresses. That is enough to
-// let it receive the cluster's data, but not to let it vote; see View.AtAddress.
+// let it receive the cluster's data, but not to let it vote; see View.AtAddress. If the server has no expected address,
+// every data directory counts as verified.
 func (a *addresses) verified(inc zab.Incarnation) bool {
 	expected := a.expected()
 	if len(expected) == 0 {
@@ -151,9 +152,9 @@ func (a *addresses) directoryAt(address string) zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// reachedAt returns a server's current host if the node table with which this server was started has an outdated one;
-// "" otherwise. The current host is the one at which the data directory has answered. It comes from the edited file of
-// the node table, or from the configuration, as after 'node replace'.
+// reachedAt returns another server's current host if the node table with which this server was started has an outdated
+// host for it; "" otherwise. The current host is the one at which the given data directory has answered. That host is
+// taken from the edited file of the node table, or from the configuration, as after 'node replace'.
 func (a *addresses) reachedAt(inc zab.Incarnation) string {
 	if n := len(a.replies); n > 0 && a.replies[n-1] == (reply{a.edited.dialable, inc}) {
 		return a.edited.server.Host

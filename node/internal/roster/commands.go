@@ -3,7 +3,8 @@ package roster
 import "fmt"
 
 // A command such as 'backup create' opens all its connections itself, because it may run where no server can connect to
-// it. A server may not do that, because dialling its address is the only way to verify who it is.
+// it. A server is not allowed to open all its connections itself, because the others can verify who it is only by
+// dialing its address.
 
 // isCommand reports whether the caller has a number from the range for commands. If the members or the node table use
 // that number, it belongs to a server instead.

@@ -114,7 +114,8 @@ func (s *server) noteAccepted(c *caller, pass *Pass) {
 		dir.answeredAt = c.Address
 	}
 	dir.noteCurrentRun(c)
-	// Use only the epoch. The counter may include records of a torn write, which the server's next run no longer has.
+	// Use only the epoch of the reported progress. Its counter may include records of a torn write, which the server's
+	// next run no longer has.
 	dir.progress = max(dir.progress, Progress(c.Progress.Epoch(), 0))
 }
 
@@ -128,8 +129,8 @@ func (r *Roster) NoteDurable(id zxid.ServerID, inc zab.Incarnation, progress zxi
 }
 
 // checkOlderCopy refuses a voter whose data directory has fewer records, or has been started fewer times, than before.
-// It compares the starts only with a run that has answered at the member's address, because any other run may be a copy
-// that was started while the original runs.
+// The caller's number of starts is compared only with that of a run that has answered at the member's address. Any
+// other run may belong to a copy that was started while the original was still running.
 func (r *Roster) checkOlderCopy(c *caller) error {
 	if r.voter(c.Server) == nil || c.isNewDirectory() {
 		return nil // it has no vote

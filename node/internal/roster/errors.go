@@ -30,7 +30,8 @@ func (e *StrangerError) Error() string {
 }
 
 // RivalError stops a server that has bootstrapped a cluster alone, after another server of its node table did the same.
-// It means that clients have written to both; otherwise, the unused data directory would have been set aside.
+// It means that clients have written to both servers, because a data directory to which no client had written would
+// have been set aside.
 type RivalError struct {
 	Server zxid.ServerID // the other one
 	// These fields describe this server's data, for the message.

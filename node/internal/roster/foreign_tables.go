@@ -49,7 +49,7 @@ func (r *Roster) listsAnotherMember(h *Hello) bool {
 }
 
 // NoteRefusedRun notes which run has answered at a member's address, although the dial ended in a refusal.
-// checkForeignTable then accepts that run. Otherwise two members with outdated node tables would each wait for the
+// checkForeignTable then accepts that run. Without this, two members with outdated node tables would each wait for the
 // other to accept it first.
 func (r *Roster) NoteRefusedRun(id zxid.ServerID, run uint64, address string) {
 	if s := r.servers[id]; s != nil && s.belongsAt(address) {

@@ -255,10 +255,10 @@ func (c *caller) displaces() bool {
 
 // compareTables returns an error that stops this server if it cannot continue with its node table. To bootstrap a
 // cluster, the servers must agree on the table. Once the cluster exists, a different table is only a request to change
-// the members.
+// the members, unless Options.TableDiffers returns a MisconfiguredError for it.
 func (r *Roster) compareTables(h *Hello) error {
 	if !h.Dialled || r.find(h.Server).listed == nil {
-		return nil // only a server that is in the node table, and that this server has dialled, can stop it
+		return nil // this server stops only because of a server that it has dialed, and that is in its node table
 	}
 	if h.TableHash == 0 || h.TableHash == r.opt.TableHash || r.opt.TableDiffers == nil {
 		return nil
@@ -310,7 +310,7 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 // permission, because it may be a member of a configuration that this server has missed.
 func (r *Roster) mayFollow(c *caller) bool {
 	// A command opens a connection to every server to receive its election messages. Such a connection must not give it
-	// a Pass for the data. Otherwise every server would keep a Pass, and a later leader would honor it after the
+	// a Pass for the data. If it did, every server would keep a Pass, and a later leader would honor it after the
 	// permission was revoked.
 	if r.opt.Open || c.Permission == LetIn && !c.Receives {
 		return true

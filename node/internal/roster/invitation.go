@@ -90,8 +90,8 @@ func Redeem(h *Hello) []byte {
 var ErrToken = errors.New("the token is not valid: another server has used it, it has expired, or it belongs to " +
 	"another cluster; 'zabkeeper node invite' prints a new one")
 
-// errEarlierWithoutToken refuses a program of a release before 0.4.0 that has no token, even for elections. If such a
-// program learned of a leader, it would wait for the data without reporting an error.
+// errEarlierWithoutToken refuses a program that has no token and is of a release before 0.4.0. Even its connections for
+// elections are refused. If such a program learned of a leader, it would wait for the data without reporting an error.
 var errEarlierWithoutToken = errors.New("a zabkeeper before 0.4.0, such as its 'backup create', cannot prove that it may " +
 	"follow; upgrade that program, and start it again")
 

@@ -112,7 +112,7 @@ type unlistedCaller struct {
 }
 
 // UnlistedCaller returns the address of a server of an unknown cluster that keeps connecting to this one; "" for none.
-// It does so only while this server has no data, and has found no cluster through its own node table.
+// It returns an address only while this server has no data, and has found no cluster through its own node table.
 func (r *Roster) UnlistedCaller() string {
 	if r.cluster != noCluster || r.expectedCluster != noCluster || r.unlisted.sweepsSinceCall > 1 {
 		return ""
@@ -133,7 +133,8 @@ func (r *Roster) sweepCallers() {
 // Problem says why this server cannot connect to another one; "" if it knows no reason.
 func (r *Roster) Problem(id zxid.ServerID) string { return r.find(id).problem.explanation }
 
-// RefusedByCluster reports whether the last call to a server has failed, although it answered for an existing cluster.
+// RefusedByCluster reports whether the last dial of a server has failed, although that server answered as a member of
+// an existing cluster.
 func (r *Roster) RefusedByCluster(id zxid.ServerID) bool { return r.find(id).problem.fromCluster }
 
 // AnyProblem returns the Problem of the lowest-numbered server that has one. If there is none, it returns the problem

@@ -10,8 +10,9 @@ import (
 // without losing the quorum. So in this one case, a server adopts its edited table while it runs
 // (rule lost-row-needs-no-restart). The table still needs a quorum, like any other.
 
-// mayReplaceLost reports whether a hello seems to come from the replacement of a lost voter. The sender must have no
-// data, a different node table, and the number of a voter that is not connected, but another address than that voter.
+// mayReplaceLost reports whether a hello seems to come from the replacement of a lost voter. The sender must be without
+// data, and its node table must differ from this server's. It must also have the number of a voter that is not
+// connected, and an address other than that voter's.
 func (r *Roster) mayReplaceLost(h *Hello, claimed *parsedLine) bool {
 	if r.opt.TableHash == 0 || h.TableHash == 0 || h.TableHash == r.opt.TableHash {
 		return false

@@ -204,8 +204,8 @@ func (r *Roster) replaceRows(inForce []*zab.Configuration) (former []row) {
 	return former
 }
 
-// updateRelations makes members of the servers in the configurations in force. Before the first configuration, the node
-// table says who is a member.
+// updateRelations marks the servers that a configuration in force names as members, and all others as non-members.
+// Before the first configuration, the node table says who is a member.
 func (r *Roster) updateRelations() {
 	for _, s := range r.servers {
 		named := len(s.configured) > 0

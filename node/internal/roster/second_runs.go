@@ -30,9 +30,9 @@ func (e *SecondRunError) Error() string {
 		"the old host, and restart it on the new one; a staging cluster needs a node table without any address of this cluster", e.Server)
 }
 
-// checkSecondRun keeps a run from replacing the connected run of the same data directory, unless it answers at the
-// member's address. A run that is confirmed to be a second one is always refused. Otherwise it would take over when the
-// original restarts.
+// checkSecondRun keeps a run from replacing the connected run of the same data directory, unless the new run answers at
+// the member's address. With the same exception, a run that is confirmed to be a second one is refused even while no
+// other run is connected. Without that rule, it would take over when the original restarts.
 func (c *caller) checkSecondRun() error {
 	if !c.record.relation.isMember() || c.directory == nil || c.runsAtAddress {
 		return nil

@@ -95,7 +95,7 @@ func (s *State) Limit() Log {
 	}
 }
 
-// worth returns the amount of log from which a snapshot of the tree is worth its cost.
+// worth returns how long the log must be before a snapshot of the tree is worth its cost.
 func (s *State) worth() Log {
 	records := recordsPerNode * s.Saved.Nodes
 	bytes := records*recordBytes + s.Saved.Bytes/2

@@ -21,8 +21,8 @@ func (r *Reconnect) IsDue(usage *[Parts]Usage) bool {
 	return false
 }
 
-// Reconnects has, for each Part, the highest threshold of any connection. So the periodic check seldom has to visit the
-// connections.
+// Reconnects has, for each Part, the highest threshold of any connection. The periodic check needs to visit the
+// connections only if the usage is below one of these thresholds, which is seldom the case.
 type Reconnects struct {
 	mu      sync.Mutex
 	highest Reconnect

@@ -31,8 +31,9 @@ type Usage struct {
 func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
 
 // TreeResumeBytes returns the size below which a full tree accepts growth again. The arguments are the tree's present
-// size and this server's limit, which is 0 if there is none. Only the leader's limit counts, and it may be lower. So
-// the result is based on the present size if that is below this server's limit.
+// size and this server's limit, which is 0 if there is none. It is the leader's limit that refuses growth, and that
+// limit may be lower than this server's. So the result is based on the smaller of the present size and this server's
+// limit.
 func TreeResumeBytes(bytes, limit int64) int64 {
 	if limit > 0 {
 		bytes = min(bytes, limit)

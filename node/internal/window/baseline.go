@@ -47,8 +47,8 @@ const shortBatchBytes = 256 << 10
 // Get returns the recent mean; 0 before the first sync.
 func (s *SyncTime) Get() time.Duration { return time.Duration(s.nanos.Load()) }
 
-// Observe notes a sync. A long batch can only lower the mean. Otherwise wider windows would cause longer syncs, and so
-// raise their own target.
+// Observe notes a sync. A long batch can only lower the mean. If it could raise the mean, wider windows would raise
+// their own target latency, because they cause longer syncs.
 func (s *SyncTime) Observe(took time.Duration, bytes int) {
 	mean := s.Get()
 	if bytes <= shortBatchBytes || took < mean {

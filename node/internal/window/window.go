@@ -62,7 +62,8 @@ func (w *Window) LongBytes() int { return w.longBytes }
 func (w *Window) BelowLowWater() bool { return w.bytes <= w.size/4*3 }
 
 // Add counts a submitted write. If it returns true, the caller must call Time to measure this write's latency. A write
-// that fills the window replaces an earlier measurement, because it waits longest.
+// that fills the window waits longest. So it is measured in place of an earlier write that is still being timed, unless
+// that one filled the window too.
 func (w *Window) Add(bodyBytes int) (timed bool) {
 	w.bytes += bodyBytes + writeOverhead
 	w.writes++
@@ -109,7 +110,8 @@ func (w *Window) adjust(took time.Duration) {
 	target := 2*w.baseline.Get() + delayMax
 	switch {
 	case took > target && used >= w.sizeMin:
-		// Aim a little below the target, but do not give up more than seven eighths for one slow sync.
+		// Aim a little below the target, but keep at least an eighth of the window, because the cause may be a single
+		// slow sync.
 		wantedSize := int(int64(used) * int64(target) / int64(took) * 3 / 4)
 		w.size = max(min(w.size, max(wantedSize, w.size/8)), w.sizeMin)
 	case took > target || used < w.size: // this connection is not the cause, or needs no more

@@ -29,6 +29,6 @@
 //  3. state.Shared.Watches: the registry of watches, while the state is only read-locked.
 //
 // The engine's inbox and roster, and the internal packages, such as the connection table and the budgets, have their
-// own locks. Code that holds one of these takes no other lock. No lock that the loop takes is held during file I/O, and
-// only non-blocking socket operations run under one.
+// own locks. Code that holds one of these takes no other lock. While code holds a lock that the loop takes, it does no
+// file I/O, and uses sockets only in ways that do not block.
 package node

@@ -30,8 +30,8 @@ func (n *Node) greet(h *peer.Hello) (replace bool, err error) {
 }
 
 // speaksForCluster reports whether a hello may tell this server how its cluster treats Kerberos realms. The sender must
-// have data, and this server must have dialled it, either as its leader or as a server of its node table. Servers that
-// merely connect here, or are not members, must not decide who can log in.
+// have data, and this server must have dialed it. The sender must also be this server's leader, or be listed in this
+// server's node table. Servers that merely connect here, or are not members, must not decide who can log in.
 func (n *Node) speaksForCluster(h *peer.Hello) bool {
 	isLeader := h.ServerAddress == ""
 	isListed := slices.ContainsFunc(n.opt.Members, func(m engine.Member) bool { return m.ID == h.Server })

@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 )
 
-// LeaseStart returns the start of the session's lease, which is the time for which the session is sure to last; see
-// package lease. No leader can have begun to count down the session's timeout earlier. It returns 0 if the connection
-// has no global session.
+// LeaseStart returns when the session's lease began. A lease is the period for which the session is sure to last; see
+// package lease. No leader can have begun to count down the session's timeout before the lease began. LeaseStart
+// returns 0 if the connection has no global session.
 func (c *Conn) LeaseStart() time.Duration { return c.lease.Start() }
 
 // ReadIndexConfirmed notes that a leader with a quorum has granted the read indexes up to this round. This server need
@@ -80,8 +80,9 @@ func (c *Conn) abortUnconfirmed() {
 }
 
 // renewLoopToken renews the token that tells connections that the event loop is running. If the token had expired, the
-// loop has stalled. It then first disconnects the clients whose sessions may have expired by now, or could expire
-// before the loop knows whether it still has a leader, and afterwards wakes the remaining connections.
+// loop has stalled. In that case renewLoopToken first disconnects the clients whose sessions may have expired by now,
+// or could expire before the loop knows whether this server still has a leader. After the renewal, it wakes the
+// remaining connections.
 func (s *Service) renewLoopToken(now, period time.Duration) {
 	if period == 0 { // the call comes from endHold, not from the event loop's timer
 		return

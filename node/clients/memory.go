@@ -130,7 +130,8 @@ func (s *Service) watchers() (list []watcher) {
 	return list
 }
 
-// warnOfMemory logs a warning once a minute for each part that is near its limit, and one line when it no longer is.
+// warnOfMemory logs a warning once a minute for each part that is near its limit, and logs one more line when the part
+// is no longer near it.
 func (s *Service) warnOfMemory(now time.Duration) {
 	for _, u := range s.Memory() {
 		warnedAt := s.warnedAt[u.Part]

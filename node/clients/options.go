@@ -34,7 +34,7 @@ type Limits struct {
 	// WriteBytesMax.
 	IntakeBytesMax int64
 	// RoomBytes is the total memory for the tree, the watches, the sessions and the buffers of TLS. 0 means no limit.
-	// Only the TLS buffers that do not fit into this memory count toward SessionsBytesMax.
+	// TLS buffers count toward SessionsBytesMax only to the extent that they do not fit into this memory.
 	RoomBytes int64
 
 	// HistoryBytes is the memory for the recent watch events. 0 means that none are kept.
@@ -44,7 +44,7 @@ type Limits struct {
 	ResultHistoryBytes int64
 	// CheapResults saves CPU time on each write, but ResultHistoryBytes then holds only about half as many replies.
 	CheapResults bool
-	// ReplayEvents sends missed events to clients that do not ask for them.
+	// ReplayEvents sends missed events even to clients that do not ask for them.
 	ReplayEvents bool
 
 	Throttle           Throttle

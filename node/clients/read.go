@@ -21,7 +21,8 @@ import (
 //     partial reply is withdrawn, and the read begins again when its turn comes.
 //  4. In its turn, the read reuses the reply that other readers of the znode have got, or else encodes its own.
 //
-// Only a read between two writes in flight cannot wait, because the second write would change its result (between_writes.go).
+// The exception is a read between two writes in flight. It never waits for a turn, because the second write could
+// change its result in the meantime (between_writes.go).
 
 // read answers a read, unless it must wait for a turn or closes the connection. The state is locked, and mu is held.
 func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.Turns) (answered bool) {
@@ -118,8 +119,9 @@ type replyClaim struct {
 	bytes int           // the size of the reply alone, without earlier unread replies
 }
 
-// awaitReplyTurn asks for a turn to encode a reply of this many bytes. The size is 0 for a reply from the cache. The
-// claim also includes the replies that the client has not read yet, so that prompt readers overtake slow ones.
+// awaitReplyTurn asks for a turn to encode a reply of this many bytes. For a reply from the cache, the size is 0 and no
+// memory is claimed. For any other reply, the claim also includes the replies that the client has not read yet, so that
+// prompt readers overtake slow ones.
 func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
 	if bytes == 0 {
 		turns.Await(c.s.unread.Budget(), 0)
@@ -138,8 +140,8 @@ func (c *Conn) shrinkReplyClaim() {
 
 func (c *Conn) unreadBytes() int { return c.out.ReplyBytes() + c.delivery.InSocket() }
 
-// tryRead appends the body of the reply, and returns 0. If the body would exceed bytesMax, it returns the length that
-// the body needs instead.
+// tryRead appends the body of the reply, and returns 0. If the body would exceed bytesMax, tryRead instead returns the
+// length that the body needs.
 func (c *Conn) tryRead(q *query, bytesMax int) int {
 	b, needs := c.s.state.Current().Tree.TryRead(q.op, q.body, c.client.Reader(), q.reply.Buffer(), bytesMax, &q.result)
 	q.reply.Set(b)

@@ -110,9 +110,9 @@ func (c *Conn) advance() {
 	c.noteProgress()
 }
 
-// execute answers a request after all earlier ones have been answered. It returns false if it has written no reply,
-// because the request must wait for a turn at the budget for long replies, or has closed the connection. The state is
-// locked, and mu is held.
+// execute answers a request after all earlier ones have been answered. It returns false if it has written no reply.
+// That happens if the request must wait for a turn at the budget for long replies, or if the connection is closed
+// instead. The state is locked, and mu is held.
 func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool) {
 	if f := r.Forbidden; f != nil {
 		exists := c.client.Resolve(f, f.MayExist() && c.s.exists(pipeline.PathOf(r.Op, r.Body)))

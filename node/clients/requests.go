@@ -80,8 +80,8 @@ func (c *Conn) receive() worker.State {
 	return c.awaitInput()
 }
 
-// prepare reports whether this server accepts requests now, and whether the step reads the state. If it
-// accepts none, the connection is woken later.
+// prepare reports whether this server accepts requests now, and whether the step reads the state. If the server accepts
+// no requests, the connection is woken later.
 func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,8 +97,8 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 	return true, c.queue.Len() == 0 && readsState(payload)
 }
 
-// readsState reports whether a request needs the state's read lock. It is enough to ask for the first request of a
-// step: if that request is queued, all later ones are queued behind it.
+// readsState reports whether a request needs the state's read lock. The caller need only check the first request of a
+// step. If that request needs no lock, it is queued, and all later ones are queued behind it instead of being answered.
 func readsState(payload []byte) bool {
 	if len(payload) < wire.RequestHeaderBytes {
 		return false

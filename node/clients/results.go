@@ -175,8 +175,8 @@ func (s *Service) auditEnd(c *Conn, res *tree.Result) {
 }
 
 // findForReply returns the connection with this id, or nil. A batch usually has several writes of one connection in a
-// row, and only the first needs to lock the table of connections. Either way, the connection may be closed by the time
-// that the caller locks it.
+// row, and only the first needs to lock the table of connections. Whether or not the table was consulted, the
+// connection may be closed by the time that the caller locks it.
 func (s *Service) findForReply(id uint64) *Conn {
 	if n := len(s.batch.dirty); n > 0 && s.batch.dirty[n-1].id == id {
 		return s.batch.dirty[n-1]
@@ -210,9 +210,9 @@ func (s *Service) markDirty(c *Conn) {
 // flushAtOnce is the number of connections up to which the event loop sends replies itself.
 const flushAtOnce = 4
 
-// Flush sends new output. If only a few connections have output and no other batch is waiting, the event loop sends it
-// at once. Otherwise the senders do, so that the next batch need not wait. The argument 'busy' says that another batch
-// is waiting.
+// Flush sends new output. If only a few connections have output and no other batch is waiting, the event loop sends the
+// output at once. In all other cases it leaves the output to the senders, so that the next batch need not wait. The
+// argument 'busy' says that another batch is waiting.
 func (s *Service) Flush(busy bool) {
 	if s.batch.writes.Count > 0 {
 		s.Counters.Writes.MergeAll(&s.batch.writes)

@@ -59,11 +59,12 @@ func (c *Conn) answerDeferred() {
 	c.send()
 }
 
-// outputFull reports whether the client must read some replies before it gets more. Events do not count, or a client
-// that always lags behind its events would never get a reply. mu is held.
+// outputFull reports whether the client must read some replies before it gets more. Events do not count. If they did, a
+// client that always lags behind its events would never get a reply. mu is held.
 func (c *Conn) outputFull() bool { return c.out.ReplyBytes() >= c.s.opt.StepBytes }
 
-// checkOutput counts the output and closes the connection of a client that does not read it. mu is held.
+// checkOutput does nothing unless the pending output is large. It then counts the output's memory, and closes the
+// connection if the output exceeds outBytesMax. mu is held.
 func (c *Conn) checkOutput() {
 	if c.out.IsLarge() {
 		c.checkLargeOutput()
@@ -117,7 +118,8 @@ func (c *Conn) sendAll() {
 		}
 		if c.out.SourceIsNext() {
 			// This call has already encoded one buffer of events, so the connection goes to the back of the queue.
-			// Otherwise other clients could have to wait until a thousand watchers have each received a megabyte.
+			// Without this rule, other clients could have to wait until a thousand watchers have each received a
+			// megabyte.
 			if encoded {
 				c.scheduled = true
 				c.s.senders.events.Add(c)

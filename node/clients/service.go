@@ -209,7 +209,8 @@ func (s *Service) logClient(c *Conn, what string) {
 	}
 }
 
-// removeConnection removes a connection that has ended, except for its watches.
+// removeConnection removes a connection that has ended. It does not remove the connection's watches; dropWatches does
+// that.
 func (s *Service) removeConnection(c *Conn) {
 	s.Counters.Ended.Add(1)
 	c.tls.Set(&s.tlsBuffers, 0)

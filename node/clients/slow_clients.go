@@ -8,7 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 )
 
-// stalledAfter is how long a client may neither send nor read while others wait for its memory.
+// stalledAfter is how long a client may stall while others wait for the memory that it holds. A client stalls if it
+// stops sending in the middle of a long request, or stops reading its replies.
 const stalledAfter = 5 * time.Second
 
 // closeStalledSenders closes the connections that keep others from sending long requests. Their sessions continue.

@@ -13,8 +13,8 @@ type Socket interface {
 	// Wake makes a parked connection step again. It may be called with any lock held.
 	Wake()
 	// Forward connects the client to one of these servers of another cluster, beginning with the bytes that it has sent
-	// so far, and calls Conn.Forwarded. If a server has answered, the Conn then only receives the error that ends the
-	// connection.
+	// so far, and calls Conn.Forwarded. Once one of the servers has answered, the Conn receives no more bytes from the
+	// client, but only the error that ends the connection.
 	Forward(received []byte, servers []string)
 	// Recall makes Forward give up, unless a server has answered.
 	Recall()

@@ -70,8 +70,8 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 			continue
 		}
 		activeSessions = append(activeSessions, id)
-		// If the server is not serving, the report may reach no leader, so it must not count for the lease. The
-		// connection then only waits until its last replies are sent.
+		// If the server is not serving, the report may reach no leader, so it must not count for the lease. In that
+		// state, the connection stays open only to send its last replies.
 		if open {
 			c.lease.Reported(now)
 		}
@@ -97,8 +97,8 @@ func (s *Service) sweepDeparted(now time.Duration) (activeSessions []uint64) {
 	return activeSessions
 }
 
-// timedOut reports whether the connection is past its deadline, and need not stay open for a reply that is still in
-// transit.
+// timedOut reports whether the connection is past its deadline. It returns false while the connection must stay open
+// for a reply that is still in transit.
 func (c *Conn) timedOut(now time.Duration) bool {
 	deadline := c.deadline.Load()
 	if deadline == 0 || int64(now) < deadline {

@@ -33,9 +33,9 @@ func scaleThresholds(longBytes int) thresholds {
 func (s *Service) hasManyConns() bool { return s.conns.Count() > s.thresholds.manyConns }
 
 // replyTurns returns how many connections may work on long replies at a time. With very many connections, it leaves one
-// CPU free, even if there are only two. The reason is that the goroutines of the links to other servers run only after
-// all connections that were woken before them. On the free CPU, each of these connections finds no free turn and pauses
-// at once, so the links do not wait long.
+// CPU free, even if the machine has only two CPUs. The reason is that the goroutines of the links to other servers run
+// only after all connections that were woken before them. On the free CPU, each of these connections finds no free turn
+// and pauses at once, so the links do not wait long.
 func (s *Service) replyTurns() int {
 	switch turns := s.opt.CostlySteps; {
 	case turns == 0:

@@ -12,8 +12,9 @@ import (
 // watchRequest answers an operation on watches, or closes the connection instead. A renewal is a setWatches, with which
 // a client restores its watches after a reconnect. The events that a renewal triggers are sent before its reply.
 //
-// A client with many watches sends several setWatches. If the connection breaks between their replies, it must ask again from
-// the same zxid, so these replies do not advance its zxid (rule events-before-zxids). The state is locked, and mu is held.
+// A client with many watches sends several setWatches. If the connection breaks between their replies, the client must
+// ask again from the same zxid, so these replies do not advance the client's zxid (rule events-before-zxids). The state
+// is locked, and mu is held.
 func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
 	renews := pipeline.IsRenewal(r.Op)
 	if renews && len(r.Body) > c.s.thresholds.manyWatches && c.watcher.RefusesRenewal(r.Op, r.Body) {
@@ -90,8 +91,8 @@ func (e eventsTo) WatchEvent(_ tree.WatcherID, ev *tree.Event) {
 }
 
 // mayStillReply reports whether the connection may still send a reply after its present output. As long as it may, the
-// client must also get its events. Otherwise that reply would advance the client's zxid past them, and its next
-// setWatches would not find them (rule events-before-zxids). mu is held.
+// client must also get its events. If the events were left out, that reply would advance the client's zxid past them,
+// and its next setWatches would not find them (rule events-before-zxids). mu is held.
 func (c *Conn) mayStillReply() bool {
 	if c.stage == flushing {
 		return c.queue.Writes() > 0

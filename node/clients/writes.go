@@ -112,8 +112,8 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 		}
 	}
 	if c.queue.Writes() == 0 && r.InFlight <= input.ShortBytes {
-		// A short write that is its connection's only write in flight is never held back. If such writes counted, many
-		// of them together could keep long writes waiting forever.
+		// A short write that is its connection's only write in flight is never held back. If such writes counted toward
+		// the bytes in flight, many of them together could keep long writes waiting forever.
 		r.InFlight = 0
 	}
 	c.pending.add(&txn)
@@ -129,8 +129,8 @@ func (c *Conn) inFormat3(txn tree.Transaction) tree.Transaction {
 	return txn
 }
 
-// upgrade turns the session into a global one, with a transaction before the one that needs it. Later
-// requests of the client belong to the global session. mu is held.
+// upgrade turns the local session into a global one. It adds the transaction that does so ahead of the write that needs
+// a global session. Later requests of the client belong to the global session. mu is held.
 func (c *Conn) upgrade() {
 	id := c.client.Session()
 	c.s.locals.Upgrade(id)

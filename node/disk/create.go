@@ -20,7 +20,7 @@ type Beginning struct {
 	Ready func() error
 }
 
-// Create creates a data directory, which Open can open. It can be repeated after a crash interrupted it.
+// Create creates a data directory, which Open can open. If a crash interrupts Create, it may be called again.
 func Create(o Options, b *Beginning) error {
 	cfg, err := zab.DecodeConfiguration(b.State.Config)
 	if err != nil {

@@ -141,7 +141,8 @@ func (d *Disk) checkEnds() {
 	}
 }
 
-// noteMissingDir makes repairFiles create the snapshot directory again, if err says that it is missing.
+// noteMissingDir records damage if err says that the snapshot directory is missing, so that repairFiles creates the
+// directory again.
 func (d *Disk) noteMissingDir(err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		d.mu.Lock()

@@ -21,8 +21,8 @@ type shared struct {
 	bytes   atomic.Int64
 	synced  atomic.Uint64 // the last durable record of the log
 
-	// retention keeps a received snapshot from appearing while removeSurplus counts the snapshots. It is locked before
-	// mu.
+	// retention is a lock that keeps a received snapshot from getting its final name while removeSurplus counts the
+	// snapshots. It is locked before mu.
 	retention sync.Mutex
 
 	mu            sync.Mutex
@@ -107,8 +107,8 @@ func Lacks(err error) bool {
 // appendBytes is the size up to which consecutive appends are combined into one write.
 const appendBytes = 256 << 10
 
-// append writes the records of ops[i] and of the appends that follow it with one write. It returns the index
-// of the last one.
+// append uses a single write for the records of ops[i] and of the appends that directly follow it. It stops adding
+// appends once it has appendBytes. It returns the index of the last operation that it has included.
 func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
 	d.batch = append(d.batch[:0], ops[i].Records...)
 	bytes := rawBytes(ops[i].Records)
@@ -200,7 +200,7 @@ func (d *Disk) install(op *zab.PersistOp) error {
 	return nil
 }
 
-// Offer stores an accepted snapshot for the PersistInstall that follows, until Take.
+// Offer stores an accepted snapshot for the PersistInstall that follows. The snapshot is kept until Take is called.
 func (d *Disk) Offer(link zab.LinkID, state *replica.State) {
 	d.mu.Lock()
 	d.arrived[link] = state

@@ -51,7 +51,8 @@ func ReadLogEnd(fsys vfs.FS, data, logDir string) LogEnd {
 	return end
 }
 
-// Contradicts reports whether two logs are known to have different writes. A tail that was never committed does not count.
+// Contradicts reports whether two logs are known to have different writes. It does not count as a difference if one log
+// ends with records that were never committed, and the other lacks their zxids.
 func (e LogEnd) Contradicts(other LogEnd) bool {
 	if e.Last.Zxid > other.Last.Zxid {
 		return other.Contradicts(e)

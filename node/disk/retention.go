@@ -15,8 +15,8 @@ import (
 // This file removes files that the server does not need. All of that also works on a full disk.
 
 // removeSurplus removes the snapshots beyond Options.SnapshotsKept, whether this server has written or received them.
-// It always keeps the newest snapshot that the log continues, because later snapshots that were received may never be
-// installed.
+// It always keeps the newest snapshot that the log continues, because a later snapshot that was received might never
+// get installed.
 func (d *Disk) removeSurplus() error { return d.removeSurplusBefore(d.currentSnapshot()) }
 
 func (d *Disk) removeSurplusBefore(neededFrom zxid.Zxid) error {
@@ -36,7 +36,7 @@ func (d *Disk) removeSurplusBefore(neededFrom zxid.Zxid) error {
 	base, _ := d.log.Base()
 	needsNoCheck := func(name string) bool {
 		z, _ := snapshot.ParseName(name)
-		return z < base || d.isVerified(name) // no start can fall back on a snapshot from before the log
+		return z < base || d.isVerified(name) // a start cannot use a snapshot that ends before the log begins
 	}
 	_, err = snapshot.Retain(d.opt.FS, d.dir.SnapDir(), max(d.opt.SnapshotsKept, needed), needsNoCheck)
 	return err

@@ -63,7 +63,7 @@ func (e *DamageError) Error() string {
 
 func (e *DamageError) Unwrap() error { return e.Err }
 
-// errNoSnapshot says that the log needs a snapshot, and that all are damaged.
+// errNoSnapshot says that the log needs a snapshot, but all snapshots are damaged.
 var errNoSnapshot = errors.New("no snapshot is readable")
 
 // isDamage reports whether an error of load or of the directory means that files are damaged or missing.
@@ -88,8 +88,9 @@ func withLoss(fsys vfs.FS, dir string, damage error) error {
 	return &DamageError{damage, loss}
 }
 
-// Salvage reads the newest state that a damaged directory still has: the newest good snapshot, and the log after it up to the first gap.
-// Later transactions may depend on the missing ones, so they are lost too. It changes no file. The directory may also be a backup.
+// Salvage reads the newest state that a damaged directory still has: the newest good snapshot, and the log after it up
+// to the first gap. Later transactions may depend on the missing ones, so they are lost too. Salvage changes no file.
+// The directory may also be a backup.
 func Salvage(fsys vfs.FS, dir string) (Content, *Loss, error) {
 	if !datadir.IsUsed(fsys, dir) {
 		return salvage(fsys, dir, nil)

@@ -67,9 +67,9 @@ func (s *Snapshot) Behind() bool { return s.behind }
 
 // Write does the next piece of disk work. It reports whether the snapshot is complete and installed.
 //
-// The state may be ahead of this server's log, because records are applied once a majority of other servers
-// has them. A snapshot must not be ahead of the log: after a crash it would replace records that the log
-// lacks. So Write does nothing after Taken while Lags returns true.
+// The state may be ahead of this server's log, because records are applied once a majority of other servers has them. A
+// snapshot must not be ahead of the log: after a crash it would replace records that the log lacks. So once the whole
+// image is written, Write does not complete the file for as long as Lags returns true.
 func (s *Snapshot) Write() (done bool, err error) {
 	if s.file == nil {
 		if err := s.d.checkPlace(); err != nil {
@@ -145,8 +145,9 @@ func (s *Snapshot) Abort() error {
 // Lags reports whether the snapshot must wait for the log.
 func (s *Snapshot) Lags() bool { return s.taken && !s.d.hasSynced(s.header.Zxid) }
 
-// hasSynced reports whether the record z is durable. It checks the log first: once the log contains z, d.synced can no
-// longer refer to records that were truncated before z was appended.
+// hasSynced reports whether the record z is durable. It checks that the log contains z before it reads d.synced. The
+// order matters: once the log contains z, d.synced can no longer refer to records that were truncated before z was
+// appended.
 func (d *Disk) hasSynced(z zxid.Zxid) bool {
 	return d.log.Continues(z) && zxid.Zxid(d.synced.Load()) >= z
 }

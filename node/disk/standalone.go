@@ -34,8 +34,8 @@ func (e *UsedError) Error() string {
 
 // checkAlone handles a directory whose server has bootstrapped a cluster on its own, usually because it was started
 // before it had a node table. If no client has written to it, checkAlone sets its content aside, so that the server can
-// join the other servers or bootstrap a cluster with them. Otherwise the server keeps its data, and the others must
-// join it.
+// join the other servers or bootstrap a cluster with them. If clients have written to it, the server keeps its data,
+// and the others must join it.
 func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside string, err error) {
 	owner := d.dir.Identity().Server
 	cfg, configZxid := Newest(rec)
@@ -46,7 +46,8 @@ func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside st
 	}
 	// The directory counts as unused only if the members have never changed, so that the configuration is still that of
 	// the bootstrap record. If the cluster once had more members, other servers may still be bound to it. A restored
-	// directory never counts as unused: even with an empty tree, it keeps the zxids above those that clients have seen.
+	// directory never counts as unused: even with an empty tree, it ensures that new zxids are higher than those that
+	// clients have seen.
 	unusedCluster := alone && znodes == 0 && configZxid.Counter() == 0 && !cfg.AwaitsVoters()
 	emptyAndRenumbered := cfg == nil && owner != d.opt.Server
 	unused := unusedCluster || emptyAndRenumbered

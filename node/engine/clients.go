@@ -27,8 +27,8 @@ type Clients interface {
 	Sweep(every time.Duration) []uint64
 }
 
-// clientService is the event loop's view of a clients.Service. The engine decides on the serving state, and the service
-// changes it, together with its connections.
+// clientService is the event loop's view of a clients.Service. The engine decides what the serving state should be. The
+// service then changes that state, and adapts its connections to it.
 type clientService interface {
 	Clients
 	replica.Waiters

@@ -26,8 +26,8 @@ func endpointOf(h *peer.Hello) roster.Endpoint {
 	return roster.Endpoint{Host: h.OtherEnd()}
 }
 
-// noteFailure tells the roster about a connection that has failed, and logs it unless the roster says that it is normal or
-// already logged.
+// noteFailure tells the roster about a connection that has failed, and logs the failure unless the roster says that it
+// is normal or was already logged.
 func (e *Engine) noteFailure(h *peer.Hello) {
 	message, normal := classify(h.Refused)
 	failure := roster.Failure{Text: h.Refused.Error(), Normal: normal}
@@ -36,8 +36,8 @@ func (e *Engine) noteFailure(h *peer.Hello) {
 	failure.Handshake = isEncryption
 	_, failure.UnknownHost = errors.AsType[*peer.UnknownHostError](h.Refused)
 	failure.FromCluster = h.Cluster != [16]byte{}
-	// Explain a failed incoming connection only if it failed at encryption or login. Any other caller may have nothing
-	// to do with this cluster.
+	// Explain a failed incoming connection only if it failed at encryption or login. If it failed for another reason,
+	// it may come from a program that has nothing to do with this cluster.
 	if h.Dialled || isEncryption || isFailedLogin(h.Refused) {
 		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")
 	}

@@ -6,9 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// While a server syncs a batch, new writes can only join the next one
-// (design note "Waiting writes form the next batch"). So they do not wake the event loop, but wait
-// for its next step. A follower then forwards them in one frame, together with its acknowledgement.
+// While a server syncs a batch, new writes cannot join that batch, but only the next one
+// (design note "Waiting writes form the next batch"). So they do not wake the event loop, but wait for its next step. A
+// follower then forwards them in one frame, together with its acknowledgement.
 
 const (
 	// deferringRecordsMin is how many records a batch must have for new writes to wait behind it. If writes also waited
@@ -45,7 +45,7 @@ func (e *Engine) updateDeferral() (overdue bool) {
 }
 
 // setDeferring starts or ends the deferral. It returns true if it has ended the deferral with transactions still
-// queued. Nothing else may wake the event loop for them, so the caller must step again.
+// queued. It is possible that nothing else wakes the event loop for them, so the caller must step again.
 func (b *inbox) setDeferring(wanted bool) (overdue bool) {
 	if wanted == b.deferring.Load() {
 		return false

@@ -7,6 +7,6 @@
 // methods of peer.Handler.
 //
 // A step handles time first, because a leader whose authority has expired must step down before it handles anything
-// else. Then it handles the waiting input, and then acts on the results. One write and one sync cover all disk work
-// that waits.
+// else. Then it handles the waiting input, and then acts on the results. Appends to the log that wait at the same time
+// share one sync.
 package engine

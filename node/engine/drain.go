@@ -75,8 +75,8 @@ func (e *Engine) continueDrain() {
 	e.replica.Retire()
 
 	// Clients stay until the other servers have a leader, because until then the clients could not connect to those
-	// servers. In the meantime, this server's vote helps to elect that leader. The wait may use half of the drain's
-	// time limit.
+	// servers. In the meantime, this server's vote helps to elect that leader. The wait may use at most half of the
+	// drain's time limit.
 	if e.serving.Shutdown() == serving.Refusing && e.awaitsSuccessor() && took <= drain.limit/2 {
 		return
 	}

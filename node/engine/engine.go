@@ -71,7 +71,8 @@ type Options struct {
 	Members []Member
 	// Joining is set if this server is not a member yet. It follows without a vote.
 	Joining bool
-	// NoBootstrap keeps a server without data from starting a new cluster, because it has belonged to one.
+	// NoBootstrap keeps a server without data from starting a new cluster. It is set if the server has belonged to a
+	// cluster before.
 	NoBootstrap bool
 	// JoinWithoutToken allows servers to follow without an invitation.
 	JoinWithoutToken bool
@@ -162,7 +163,8 @@ type Engine struct {
 	distances window.Distances
 
 	// sweepEvery is how often active sessions are reported to the leader. It is at most an eighth of the shortest
-	// session timeout, so that even such a session has time left for the leader to confirm the report.
+	// session timeout, but never less than a tick. So even a session with that timeout has time left for the leader to
+	// confirm the report.
 	sweepEvery time.Duration
 
 	// lastServedAt is when the server last had a leader, or when it started. Options.ReadOnlyAfter counts from then.
@@ -175,8 +177,8 @@ type Engine struct {
 	why                     string        // the reason for the current role, in words
 	leaderLosses            leaderLosses
 
-	// missing are the servers without which no leader can be elected, as of the last check. missingLogged is set once
-	// the log names them.
+	// missing lists the servers that this server waits for before a leader can be elected, as of the last check.
+	// missingLogged is set once a warning has named them.
 	missing       []zxid.ServerID
 	missingLogged bool
 	// servingUnlogged is set while the log message "serving clients" is postponed, because a restored cluster still

@@ -17,7 +17,8 @@ func (e *Engine) noteDecisions(rd *replica.Ready) {
 		e.logEvent(&rd.Events[i])
 		e.handleEvent(&rd.Events[i])
 	}
-	// A server that tries to lead learns of newer members from its followers, without any record or event.
+	// A server that tries to lead can learn of a newer configuration from its followers. No record or event announces
+	// that, so compare the configurations.
 	learned := e.replica.Core().Configuration() != e.members.committed
 	if learned || slices.ContainsFunc(rd.Persist, dropsRecords) {
 		e.refreshPeers()

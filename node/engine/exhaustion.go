@@ -36,7 +36,8 @@ func (e *Engine) WaitsForSpace() bool { return e.space.records.Load() || e.space
 func (e *Engine) onReserveFailed(err error, blocked bool) {
 	now := e.host.Now()
 	if vfs.LacksSpace(err) && !e.DiskFull() {
-		// Start a cleanup now. Normally only further records cause one, and there may be no space for them.
+		// Start a cleanup now. Normally a cleanup starts only after further records have been logged, and there may be
+		// no space for them.
 		e.disk.AskTrim()
 		e.considerSnapshot()
 	}
@@ -48,7 +49,7 @@ func (e *Engine) onReserveFailed(err error, blocked bool) {
 	if vfs.Lacks(err) && !vfs.LacksSpace(err) {
 		e.shedConnections(err)
 		if !blocked || now-e.blockedSince < blockedMax {
-			return // closed connections may still free a descriptor in time
+			return // closing the connections may still free a descriptor in time
 		}
 	} else {
 		e.logReserveFailure(err, now)

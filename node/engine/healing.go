@@ -25,7 +25,7 @@ const (
 	// Options.ScrubPause, the shortest pause.
 	scrubPauseFactor = 15
 	scrubPauseMin    = 30 * time.Second
-	// repairGrace is how long damage may last before the server's status shows it.
+	// repairGrace is how long damage must have lasted before the server's status shows it.
 	repairGrace = 10 * time.Second
 	// scrubStepMax limits the pause between two steps of a scrub, because a server that stops has to wait for that
 	// pause.

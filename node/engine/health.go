@@ -99,7 +99,8 @@ const writesWait = "writes wait, because too few servers get them on their disks
 // it.
 func (e *Engine) StuckFor() time.Duration { return time.Duration(e.health.stuckFor.Load()) }
 
-// WritesWait reports whether this server leads, but has committed nothing for a while. Any goroutine may call it.
+// WritesWait reports whether this server leads, and has waited too long for a quorum to store the next record. Any
+// goroutine may call it.
 func (e *Engine) WritesWait() bool { return e.health.writesWait.Load() }
 
 // stallMax is how long the event loop may stand still before the server reports that.

@@ -129,7 +129,8 @@ func (e *Engine) stopIfCopy(h *peer.Hello) {
 // stopIfOtherCluster.
 const startupWindow = 30 * time.Second
 
-// stopIfOtherCluster stops a server that has just started alone, and finds another cluster in its node table.
+// stopIfOtherCluster may stop this server if it has just started as the only member of its cluster, and has found that
+// a server of its node table belongs to another cluster. Roster.YieldsTo decides which of the two gives way.
 func (e *Engine) stopIfOtherCluster(h *peer.Hello) {
 	if e.host.Now() >= startupWindow {
 		return

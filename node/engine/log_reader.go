@@ -11,8 +11,8 @@ import (
 
 // ReadLog returns the encoded records that follow the given zxid. Records that this server had applied before the call
 // are committed; later ones may not be. While a truncation of the log has not reached the disk yet, ReadLog returns
-// nothing, because the disk still has dropped records, whose zxids can be lower (rule disk-reads-may-be-stale). Any
-// goroutine may call it.
+// nothing, because the disk still has the records that the truncation drops, and their zxids can be lower than those of
+// applied records (rule disk-reads-may-be-stale). Any goroutine may call it.
 func (e *Engine) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 	if e.log.truncations.Load() > 0 {
 		return nil, nil

@@ -41,8 +41,8 @@ const inUseRetry = 200 * time.Millisecond
 // slowSync is the duration from which a sync is logged, like ZooKeeper's fsync.warningthresholdms.
 const slowSync = time.Second
 
-// logWriter is the worker that passes persist operations to the disk in order. One sync covers all operations
-// that wait.
+// logWriter is the worker that passes persist operations to the disk in order. Appends that wait at the same time share
+// one sync.
 type logWriter struct {
 	e    *Engine
 	wake func()
@@ -102,9 +102,9 @@ func (w *logWriter) finish() {
 	w.wake()
 }
 
-// noteDecided stores the newest record that a seal may mark as committed. If the log was sealed before its
-// last records were decided, it is sealed again. Otherwise a restarted server would need a leader to learn
-// that they are committed.
+// noteDecided stores the newest record that a seal may mark as committed. If the log was sealed before its last records
+// were decided, it is sealed again. Without the second seal, a restarted server could learn only from a leader that
+// these records are committed.
 func (w *logWriter) noteDecided(z zxid.Zxid) {
 	if w.decided.Load() == uint64(z) {
 		return

@@ -62,8 +62,8 @@ func (m *membership) init(e *Engine) {
 	o := &e.opt
 	core := e.replica.Core()
 	accepted, _ := core.Accepted()
-	// Also count the records that were lost in a torn write, or this data directory would be mistaken for an older
-	// copy.
+	// Also count the records that were lost in a torn write. Without them, this data directory would be mistaken for an
+	// older copy.
 	m.progress.Store(uint64(roster.Progress(accepted, core.Durable())) + uint64(e.disk.TornRecords()))
 
 	m.committed = core.Configuration()
@@ -108,9 +108,9 @@ func (e *Engine) atAddress(voter *zab.Member, inc zab.Incarnation) bool {
 }
 
 // mayReconfigure implements replica.Options.MayReconfigure. It refuses to mix new and stored addresses if this server's
-// node table has none of the stored ones. Such servers may be copies of another cluster. If the configuration then had
-// one of their own addresses, they would trust it, and dial the original servers at the other addresses
-// (rule settings-lead-to-a-cluster).
+// node table has none of the stored ones. This cluster may then be a copy of another one. If its configuration had one
+// address of the copy's own servers, these servers would trust the whole configuration, and dial the original servers
+// at the remaining addresses (rule settings-lead-to-a-cluster).
 func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
 	if !mixesAddresses(current, next) || !e.startedElsewhere() {
 		return true

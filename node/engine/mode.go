@@ -39,7 +39,8 @@ func (e *Engine) changeMode(mode state.Mode) {
 	if servesCopy(mode) {
 		e.opt.Log.Warn().Str("why", e.replica.State().Tree.Mirror().Waits()).Msg("this cluster is not in charge of its tree")
 	}
-	// These changes are caused by a write, whose client may be connected here and must get its reply.
+	// A write is the cause if this server was removed, or if the old or the new mode is one for a copy. The client of
+	// that write may be connected here, and must get its reply.
 	gracefully := e.members.removed || servesCopy(mode) || servesCopy(e.state.Mode())
 	e.clients.SetMode(mode, gracefully)
 }

@@ -54,7 +54,7 @@ func (e *Engine) noteOwnVote() {
 	}
 }
 
-// noteIfReplaced handles another server's refusal of this one.
+// noteIfReplaced is called when a hello was refused. It records the refusal if it says that this server was replaced.
 func (e *Engine) noteIfReplaced(h *peer.Hello) {
 	var replaced bool
 	e.members.roster.use(func(r *roster.Roster) { replaced = r.RefusedAsReplaced(h.Cluster, h.Refused) })

@@ -86,8 +86,8 @@ func (e *Engine) logEvent(event *zab.Event) {
 		line = line.Str("why", event.Detail)
 	}
 	if event.Kind == zab.BecameLooking {
-		// A leader that refuses this server's connection merely seems silent, so log the problem with the connection
-		// too.
+		// If the leader refuses this server's connection, the event says only that the leader is silent. So log the
+		// problem with the connection too.
 		if why := e.problemWith(e.Role().Leader); why != "" {
 			line = line.Str("connection", why)
 		}
@@ -190,8 +190,9 @@ func (e *Engine) startedElsewhere() (elsewhere bool) {
 	return elsewhere
 }
 
-// MembersElsewhere returns the members' lines as this server's node table has them, if the table has none of the
-// addresses that are stored in cfg, as in a copy of a cluster. Otherwise it returns nil.
+// MembersElsewhere returns the members' lines with the addresses from this server's node table. It does so only if cfg
+// has several members and the table has none of their stored addresses, which is the case in a copy of a cluster. In
+// all other cases it returns nil.
 func (e *Engine) MembersElsewhere(cfg *zab.Configuration) (lines []string) {
 	if len(cfg.Members) < 2 || !e.startedElsewhere() {
 		return nil

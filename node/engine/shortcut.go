@@ -20,8 +20,8 @@ const (
 // shortcut implements zab.Options.Shortcut.
 func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	if to < roster.HelperNumbers && e.transfersFail(to) {
-		// Send the log instead. The other server may have no space for a snapshot. Also, it keeps the records that it
-		// has received if the link breaks.
+		// Send the log instead. The other server may have no space for a snapshot. Also, if the link breaks, that
+		// server keeps the records that it has received so far.
 		return 0
 	}
 	snapshots := &e.snapshots

@@ -29,7 +29,8 @@ type recipient struct {
 }
 
 const (
-	// After a failed transfer, the next one to that server waits from transferRetryMin up to transferRetryMax.
+	// After a failed transfer, the next one to that server waits for transferRetryMin. The wait doubles with each
+	// further failure, up to transferRetryMax.
 	transferRetryMin = 100 * time.Millisecond
 	transferRetryMax = 10 * time.Second
 	// leadershipTransferEvery limits how often a leader transfers its leadership because it cannot write a snapshot.
@@ -44,9 +45,9 @@ func (e *Engine) sendSnapshot(id zab.LinkID) {
 	e.serveRecipients(0)
 }
 
-// serveRecipients takes the next step for the links that wait for a snapshot: it has one written, checked or opened.
-// The argument is a snapshot that was just written or read without errors, or 0. Any other snapshot is checked first,
-// because a server that receives a damaged one could only ask for it again.
+// serveRecipients takes the next step for the links that wait for a snapshot: it starts a worker that writes, checks or
+// opens a snapshot. The argument is a snapshot that was just written or read without errors, or 0. Any other snapshot
+// is checked first, because a server that receives a damaged one could only ask for it again.
 func (e *Engine) serveRecipients(verified zxid.Zxid) {
 	sending := &e.sending
 	now := e.host.Now()

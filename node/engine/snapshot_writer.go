@@ -20,8 +20,8 @@ type snapshotWriter struct {
 	urgent   atomic.Bool   // a follower waits for it
 }
 
-// The writer works for a moment and pauses for several, so that it hardly slows down reads and writes. While
-// no client writes, it pauses only as long as it has worked. It does not pause while a follower waits for the
+// The writer works for a moment and then pauses several times as long, so that it hardly slows down reads and writes.
+// While no client writes, it pauses only as long as it has worked. It does not pause while a follower waits for the
 // snapshot, or while the tree's image for the snapshot takes too much memory.
 const (
 	paceWork        = time.Millisecond

@@ -19,7 +19,8 @@ type snapshots struct {
 	// start.
 	multiSteps int64
 
-	// jitter is chosen at random for each snapshot. It is 0 until the next value has been chosen.
+	// jitter is a random number that shifts the point at which the next snapshot is due. It is 0 from the start of a
+	// snapshot until considerSnapshot chooses the next value.
 	jitter int64
 
 	// saved is the size of the tree when the last snapshot began. It is zero before the first one since the start.
@@ -110,9 +111,9 @@ const (
 	quietRecords = 5000
 )
 
-// snapshotIfQuiet starts the snapshot of a large tree early if the server has time to spare.
-// Replaying a record takes about twice as long as restoring a node, so a restart then spends no
-// more time on the log than on the snapshot (design note "Quiet servers take snapshots early").
+// snapshotIfQuiet starts the snapshot of a large tree early if the server has time to spare. Replaying a record takes
+// about twice as long as restoring a node, and the early snapshot keeps the log so short that a restart spends no more
+// time on the log than on the snapshot (design note "Quiet servers take snapshots early").
 func (e *Engine) snapshotIfQuiet() {
 	snapshots := &e.snapshots
 	elapsed := e.lastTick - snapshots.countedAt

@@ -59,7 +59,7 @@ func (e *Engine) noteTable() {
 	e.noteVoteless()
 }
 
-// noteVoteless logs once a minute which voters wait for their votes.
+// noteVoteless logs once a minute which voters have a new data directory that has not been given their vote yet.
 func (e *Engine) noteVoteless() {
 	voteless := e.votersWithoutVote()
 	remind := e.members.voteReminder.due(len(voteless) > 0, e.lastTick)
@@ -157,8 +157,9 @@ func (e *Engine) noteFile(members []Member) {
 	}
 }
 
-// checkTable checks whether this server's file now has the node table with which the replacement of a lost voter was started.
-// Any goroutine but the event loop may call it.
+// checkTable is called for the hello of a server that seems to replace a lost voter. If this server's file now has the
+// same node table as that server, checkTable has the event loop call adoptTable. Any goroutine but the event loop may
+// call it.
 func (e *Engine) checkTable(lost zxid.ServerID, theirHash uint64) {
 	file := e.readTable()
 	// Compare the hash for every hello, without a rate limit. A rate limit could drop the replacement's only hello, if
@@ -168,8 +169,8 @@ func (e *Engine) checkTable(lost zxid.ServerID, theirHash uint64) {
 	}
 }
 
-// adoptTable continues with an edited node table as if this server had been restarted with it, if the table only gives a lost
-// voter a new address (rule lost-row-needs-no-restart).
+// adoptTable switches to an edited node table, as if this server had been restarted with it. It does so only if the
+// edit does nothing but give a lost voter a new address (rule lost-row-needs-no-restart).
 func (e *Engine) adoptTable(lost zxid.ServerID, members []Member, hash uint64) {
 	var table []zab.Member
 	for i := range members {
@@ -195,10 +196,10 @@ func (e *Engine) TableWaits() string {
 	return ""
 }
 
-// MembersSupersedeTable reports whether this server's node table may be overwritten with the committed members. It may
-// not while the table has an edit that the members have yet to follow. Nor may it if this server may be a copy, because
-// the stored addresses would lead it to the original cluster (rule settings-lead-to-a-cluster). Only the event loop may
-// call it.
+// MembersSupersedeTable reports whether this server's node table may be overwritten with the committed members. It
+// returns false while the table has an edit that the members have yet to follow. It also returns false if this server
+// could be a copy, because the stored addresses would lead a copy to the original cluster
+// (rule settings-lead-to-a-cluster). Only the event loop may call it.
 func (e *Engine) MembersSupersedeTable() bool {
 	core := e.replica.Core()
 	if e.opt.lacksOwnHost() && !core.Serving() {

@@ -69,7 +69,8 @@ func (e *Engine) traceElection(from, to zxid.ServerID, m *election.Message) {
 	t.Zxid = uint64(m.Last)
 	t.Periodic = m.Kind == election.Heartbeat
 	e.logMessage(&t, "leader", int(m.Leader))
-	// The transport drops messages for a server that is down. If one arrives all the same, its receiver records it.
+	// The transport drops messages for a server that is down. So record a sent message only if its receiver is
+	// connected. If a message that was left out arrives all the same, its receiver records it.
 	if e.Recorder.Watched() && (t.Received || e.peers.Hears(to)) {
 		e.Recorder.Add(&t)
 	}

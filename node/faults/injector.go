@@ -146,8 +146,8 @@ type direction struct {
 	pass  func(zab.LinkID, []zab.Message)
 }
 
-// skipsQueue reports whether a message only shows that its sender is alive. Such messages do not wait behind
-// others, because a slow phase is not a lost connection.
+// skipsQueue reports whether a message only shows that its sender is alive. Such messages do not wait behind others, so
+// that a delayed phase of the broadcast is not mistaken for a lost connection.
 func skipsQueue(m *zab.Message) bool {
 	return m.Kind == zab.Ping || m.Kind == zab.Pong || m.Kind == zab.Arriving || m.Kind == replica.SessionTouch ||
 		m.Kind == zab.ReadRequest || m.Kind == zab.ReadGrant // clients confirm a SessionTouch with these

@@ -1,5 +1,6 @@
-// Program cost runs a load on three servers in one goroutine, with a virtual clock and without sockets or disks. The same arguments
-// always cause the same steps, so compare.sh can count their instructions, also on a busy machine.
+// Program cost runs a load on three servers in one goroutine, with a virtual clock and without sockets or disks. The
+// same arguments always cause the same steps, so compare.sh can count the instructions of these steps, even on a busy
+// machine.
 //
 //	cost set|create|get|mix|list CONNECTIONS IN-FLIGHT ROUNDS
 //

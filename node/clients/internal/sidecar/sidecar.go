@@ -47,7 +47,7 @@ type Conn struct {
 	from     resume.Place // where to resume; empty for a new connection, and once it is resumed
 	accepted bool         // the sidecar knows that this server supports the protocol
 	stays    bool         // the sidecar was told not to move the connection; see Stay
-	bound    bool         // the sidecar was told to keep the connection here, ahead of other output; see Bind
+	bound    bool         // a notice that the connection must stay was put ahead of other output; see Bind
 
 	told   zxid.Zxid // the latest position that the sidecar was told
 	toldAt time.Duration
@@ -82,8 +82,9 @@ func (c *Conn) MayAttach(wanted tree.Session) bool {
 }
 
 // MayAccept repeats the check of MayAttach once this connection has the session, because another connection may have
-// got the session in between. The check cannot wait until Resume. A sidecar that loses this server before then
-// continues from the place that Accept has given it, and the next server would not notice the other connection.
+// got the session in between. The check cannot be left to Resume: if the sidecar lost this server between Accept and
+// Resume, it would continue from the place that Accept has given it, and the next server would not notice the other
+// connection.
 func (c *Conn) MayAccept(session uint64) bool {
 	if !c.Resuming() {
 		return true
@@ -191,8 +192,8 @@ func (c *Conn) Refresh(now time.Duration) (told bool) {
 	return c.tell(c.parts.State.Applied())
 }
 
-// TellPosition tells the sidecar that the output so far has everything that the client gets for the transactions up to
-// z.
+// TellPosition tells the sidecar that the output so far includes all of this client's replies and events for the
+// transactions up to z.
 func (c *Conn) TellPosition(z zxid.Zxid) (told bool) {
 	return z > c.told && c.tell(z)
 }
@@ -218,10 +219,10 @@ func (c *Conn) Stay() (told bool) {
 	return true
 }
 
-// Bind ties the connection to this server if it has state that only this server knows. It takes the bytes that the
-// socket is about to get, and returns the bytes to send instead. If there is such state, these begin with a notice that
-// the connection must stay. So the notice always precedes the reply or event that has caused the state. Bind needs no
-// lock on the replicated state.
+// Bind ties the connection to this server if the connection has state that only this server knows. Bind takes the bytes
+// that the socket is about to get, and returns the bytes to send instead. If there is such state, these begin with a
+// notice that the connection must stay. So the notice always precedes the reply or event that has caused the state.
+// Bind needs no lock on the replicated state.
 func (c *Conn) Bind(next []byte) []byte {
 	if !c.accepted || c.bound {
 		return next

@@ -38,8 +38,9 @@ type Pace struct {
 
 // The holder of a lock asks the leader eight times in a session timeout whether it still holds the lock, and gives the
 // lock up if the replies are late (design note "The leader confirms that a lock is still held"). So such a confirmation
-// never waits. When the next confirmation is overdue, it is probably stuck behind other requests of the connection, so
-// these requests pass, too. The times below are in 32nds of the session timeout.
+// bypasses the slowdown, up to the limit exemptedMax. When the next confirmation is overdue, it is probably stuck
+// behind other requests of the connection, so these requests pass, too. The times below are in 32nds of the session
+// timeout.
 const (
 	confirmationPeriod  = 4
 	confirmationOverdue = 5
@@ -58,7 +59,8 @@ func NewPace(table *Table, who *identity.Client, now func() time.Duration) Pace 
 // Until returns when to ask again after a delay.
 func (p *Pace) Until() time.Duration { return p.until }
 
-// Slowed reports whether a slowdown applied to the last request, and when the client's slowdown last changed.
+// Slowed reports whether a slowdown matched the client at its last request. It also returns when the client's slowdown
+// last changed.
 func (p *Pace) Slowed() (slowed bool, changedAt time.Duration) { return p.slowdown != nil, p.changedAt }
 
 // DelaysRequest reports whether a request, which has at least a header, must wait. A long request does not, because it
@@ -85,7 +87,7 @@ func (p *Pace) IgnoresReads() bool {
 // waits before it claims the memory, so that it does not keep that memory from clients that are not slowed.
 func (p *Pace) DelaysLongFrame(timeoutMs int32) bool { return p.waitsForTurn(false, false, timeoutMs) }
 
-// DelaysNewSession is DelaysRequest for the request for a new session.
+// DelaysNewSession is like DelaysRequest, but for a connect request that asks for a new session.
 func (p *Pace) DelaysNewSession(timeoutMs int32) bool {
 	return p.choose() != nil && p.awaitTurn(timeoutMs)
 }

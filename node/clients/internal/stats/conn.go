@@ -64,7 +64,7 @@ func (c *Conn) AddTo(sum *Traffic) { sum.add(&c.latest.Traffic) }
 // Word counts a four-letter word.
 func (c *Conn) Word() { c.latest.Traffic.Received++ }
 
-// Connect counts a connect request, and its reply of this length.
+// Connect counts a connect request and its reply, which is replyBytes long.
 func (c *Conn) Connect(replyBytes int, now time.Duration) {
 	c.latest.Traffic.Received++
 	c.latest.Traffic.addReply(replyBytes, int64(now))

@@ -11,8 +11,8 @@ import (
 
 // A server keeps a sample of its clients' traffic in the last seconds, from which operators learn who does what. A
 // frame is in the sample with the probability weight/threshold. When a period's sample is full, its threshold doubles.
-// So memory and work are bounded, light traffic is counted exactly, and neither a rare large frame nor a brief
-// connection is overlooked.
+// So memory and work are bounded, light traffic is counted exactly, a rare large frame is likely to be sampled, and the
+// frames of a brief connection have the same chance as all others.
 const (
 	activityPeriod  = time.Second
 	activityPeriods = 5 // the number of past periods that are kept in addition to the current one

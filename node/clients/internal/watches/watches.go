@@ -1,10 +1,10 @@
 // Package watches sets and drops the watches of a connection, within the server's limit for their memory.
 //
 // Libraries treat an error for a watch as final: a cache or an election that gets one stops until its client
-// reconnects. So at the limit, a server refuses only further watches on znodes that do not exist, because nothing else
-// bounds their number. It makes a refused client reconnect when memory is free again. It accepts all other watches, and
-// if they grow far beyond the limit, it disconnects the clients that have the most
-// (design note "Refusals suit the client libraries").
+// reconnects. So at the limit, a server refuses a new watch only if its znode does not exist, because nothing else
+// bounds the number of such watches. It makes a refused client reconnect when memory is free again. It accepts all
+// other watches. If the memory of the watches grows far beyond the limit, it disconnects the clients that have the most
+// watches (design note "Refusals suit the client libraries").
 //
 // Contract. The package locks the registry of watches itself. Unless a method says otherwise, the caller has locked the
 // state for reading, and guards the Watcher with the same lock as the connection's identity.Client.
@@ -48,8 +48,8 @@ type Watcher struct {
 	// peak is the most memory that the connection's watches have used. The connection may always use that much again,
 	// because clients set a watch again after it has fired.
 	peak int64
-	// borrowed is the number of bytes by which the connection has raised its peak since the server's watches were last
-	// below their limit. It is at most borrowedBytesMax.
+	// borrowed is the number of bytes by which the connection has raised its peak while the server's watches were at
+	// their limit. Add resets it once they are below Limit.ResumeBytes. It is at most borrowedBytesMax.
 	borrowed int64
 }
 
@@ -64,7 +64,7 @@ func NewWatcher(limit *Limit, id tree.WatcherID, who *identity.Client) Watcher {
 // Peak returns the most memory that its watches have taken.
 func (w *Watcher) Peak() int64 { return w.peak }
 
-// Add sets the watch of a read, or reports that it is refused.
+// Add sets the watch that a read asks for. It returns false if the watch is refused.
 func (w *Watcher) Add(res *tree.ReadResult) (added bool) {
 	limit := w.limit
 	limit.state.Watches.Lock()

@@ -13,15 +13,15 @@ import (
 // settings. ReplyBytesMax is the longest reply that the client accepts, 0 if it did not say.
 //
 // Read sets Keeper once the client has read PathKeeperFlags or PathKeeperVersion, as only ClickHouse does. From then
-// on, multiRead reports failed reads as ClickHouse Keeper does, because neither kind of client understands the other's
-// form. Read also sets Native once the client has read wire.PathExtensions, which zabkeeper's own client does first on
-// each connection.
+// on, multiRead reports failed reads as ClickHouse Keeper does, because ClickHouse cannot decode ZooKeeper's form of a
+// failure, and other clients cannot decode Keeper's. Read also sets Native once the client has read
+// wire.PathExtensions, which zabkeeper's own client does first on each connection.
 type Reader struct {
 	Session       uint64
 	Identities    Identities
 	Settings      Settings
 	ReplyBytesMax int
-	ReadBytesMax  int           // raises the constant of that name, and ReadCostMax in proportion
+	ReadBytesMax  int           // if above the constant ReadBytesMax, replaces it; the cost limit grows with it
 	Keeper        bool          // the client is ClickHouse
 	Native        bool          // the client is zabkeeper's own
 	Guard         *access.Guard // applies the access rules; nil if there are none
@@ -37,8 +37,8 @@ func (r *Reader) BytesMax() int {
 
 func (r *Reader) costMax() int { return max(ReadCostMax, r.ReadBytesMax/(ReadBytesMax/ReadCostMax+1)) }
 
-// ReadResult has the error code for the reply's header, and the watch that the caller must register
-// under the same lock. Path aliases the request.
+// ReadResult has the error code for the reply's header, and the watch that the caller must register before it releases
+// the lock that it held for the read. Path aliases the request.
 type ReadResult struct {
 	Err   wire.ErrorCode
 	Watch WatchKind
@@ -174,7 +174,8 @@ func (t *Tree) readWatched(op wire.OpCode, req *wire.PathWatchRequest, q *query,
 		need = access.Pass
 	}
 	n, code := t.accessible(req.Path, need, q)
-	// A real node with czxid 0 may have been imported from ClickHouse Keeper. It describes that server, so the virtual
+	// This server answers for ClickHouse Keeper's feature paths with virtual nodes. A stored node with czxid 0 at such
+	// a path may have been imported from Keeper. It would list Keeper's features and not this server's, so the virtual
 	// node takes precedence.
 	if op == wire.OpGetData && (code == wire.ErrNoNode || code == wire.OK && n.czxid == 0) {
 		if own := t.keeperNode(req.Path); own != nil {
@@ -344,7 +345,8 @@ func (t *Tree) appendDescendants(path []byte, q *query, dst []byte) ([]byte, wir
 	return wire.AppendInt(dst, int32(count)), wire.OK
 }
 
-// appendMultiRead answers each read separately: if one fails, the others still succeed. It ignores watch flags.
+// appendMultiRead answers each read separately, so an error such as a missing znode does not affect the other reads. A
+// malformed read, or a reply that exceeds the budget, fails the whole request. It ignores watch flags.
 func (t *Tree) appendMultiRead(body []byte, q *query, dst []byte) ([]byte, wire.ErrorCode) {
 	start := len(dst)
 	m := wire.NewMultiReader(body)
@@ -392,8 +394,8 @@ func (t *Tree) appendOneRead(op wire.OpCode, r *wire.Reader, q *query, dst []byt
 	return t.readWatched(op, &req, q, dst)
 }
 
-// CheckReconfig checks whether a client may change the membership. Its session must be attached to
-// its server, and it must be an operator or have WRITE on /zookeeper/config.
+// CheckReconfig checks whether a client may change the membership. The client's session must be attached to the server
+// that sent the request, and the client must be an operator or have WRITE on /zookeeper/config.
 func (t *Tree) CheckReconfig(txn *Transaction, settings Settings) wire.ErrorCode {
 	c := change{session: txn.Session, origin: txn.Origin, request: txn.Request, settings: txn.Settings}
 	if code := checkOwner(&c, t.sessions[c.session]); code != wire.OK {

@@ -30,7 +30,8 @@ func Refuse(encoded []byte, why Refusal) []byte {
 	return AppendTransaction(nil, &txn)
 }
 
-// Refused reports whether the leader has refused a transaction that failed with ErrMarshalling, and why.
+// Refused reports whether the leader has refused the transaction, and why. A refused transaction fails with
+// ErrMarshalling, so this method tells it from one that is really malformed.
 func (txn *Transaction) Refused() (Refusal, bool) {
 	if len(txn.Body) != 1 {
 		return 0, false

@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// replayAll applies transactions of the original, the cluster that is being copied, once the copy of its snapshot is
-// complete.
+// replayAll applies transactions of the cluster that is being copied, which is called the original. It is used once the
+// original's snapshot has been copied completely.
 func (t *Tree) replayAll(c *change, req *wire.MirrorRequest) wire.ErrorCode {
 	valid := true // checkMirror has checked it
 	for txn := range entries[loggedTransaction](req.Entries, &valid) {
@@ -100,7 +100,7 @@ func (t *Tree) replayCreate(c *change, n *znode, step *zookeeper.Change) {
 }
 
 // replayDelete removes a node, if it still exists. If the node has children, the snapshot caught a later node with the
-// same path. They are removed too, and their own transactions will create them again.
+// same path. Those children are removed too, and their own transactions will create them again.
 func (t *Tree) replayDelete(c *change, n *znode, step *zookeeper.Change) {
 	parent := t.parentOf(step.Path)
 	if parent == nil || checkDeletePath(step.Path) != wire.OK {

@@ -38,13 +38,14 @@ type restorer struct {
 	// image.
 	siblings *childList
 	quotas   []*znode
-	// queue holds the nodes that are added to the index only at the end, because no other node needs to find them as
-	// its parent.
+	// queue holds nodes that are not in the index yet. They can wait until the end of the image, because they appear to
+	// have no children, so no other node has to look them up as its parent.
 	queue         indexQueue
 	queueInserted bool // the queue is in the index, so further nodes are inserted directly
 
-	// orphans has the nodes that came before their parents or their sessions, by the path of the parent. A node that changes
-	// while an image is taken is written at once, so in the image of a busy server most nodes can be orphans.
+	// orphans has the nodes that came before their parents or their sessions, by the path of the parent. If a node
+	// changes while an image is being taken, it is written to the image at once, ahead of its turn. So in the image of
+	// a busy server most nodes can be orphans.
 	orphans map[string]*[]nodeID
 }
 
@@ -249,8 +250,9 @@ func (rs *restorer) postpone(n *znode, parent string) {
 	*waiting = append(*waiting, n.id)
 }
 
-// adoptOrphans adds the orphans below a node of the tree, except those that still lack their sessions. It must be called as soon as
-// that node has arrived, or all further descendants of an orphan would become orphans, too.
+// adoptOrphans adds the orphans below the node 'top' to the tree, except those that still lack their sessions. It must
+// be called as soon as 'top' is in the tree. While an orphan waits, its descendants cannot find their parents, so each
+// of them that arrives becomes an orphan too.
 func (rs *restorer) adoptOrphans(top *znode) error {
 	var buffer [pathStackBytes]byte
 	path := buffer[:0]

@@ -90,7 +90,8 @@ func (p *piece) split(first, last bool) error {
 	return nil
 }
 
-// decode decodes the nodes. Only ACLs that precede them in the image are known yet.
+// decode decodes the part's nodes. If a node is malformed, or uses an ACL that has not been read from the image yet, it
+// stops and leaves p.valid false.
 func (p *part) decode(t *Tree, acls map[uint32]*acl) {
 	p.nodes = new(nodeBlock)
 	size := 0

@@ -38,7 +38,7 @@ func (r *Result) reset(op Op, session uint64) {
 	*r = Result{Op: op, Multi: r.Multi[:0], Session: Session{ID: session}}
 }
 
-// Failed reports whether the transaction was refused, and so changed nothing.
+// Failed reports whether the transaction ended with an error, and so changed nothing.
 func (r *Result) Failed() bool { return r.Err != wire.OK || r.MultiFailed }
 
 // AppendReply appends the body of the reply to the client's operation op, or nothing if

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Client describes a client for operators. It contains no password hashes.
+// Client is the description of a client that operators see. It contains no password hashes.
 type Client struct {
 	Address    string   // without a port; "" if it is unknown
 	Identities []string // see Identity.Name

@@ -172,9 +172,9 @@ func (t *Tree) recentSession(id uint64) *session {
 	return t.recent
 }
 
-// checkOwner refuses a client's write if the session has ended or is attached to another
-// connection. So none of a client's earlier writes can be applied after it has reconnected, and it
-// can trust what it reads.
+// checkOwner refuses a client's write if the session has ended or is attached to another connection. So once a client
+// has reconnected, no write from its old connection can still be applied, and the client can find out by reading
+// whether such a write took effect.
 func checkOwner(c *change, s *session) wire.ErrorCode {
 	if c.session == 0 {
 		return wire.OK
@@ -242,7 +242,7 @@ func (t *Tree) attachSession(c *change, body []byte, res *Result) wire.ErrorCode
 	return wire.OK
 }
 
-// MayAttach reports whether an OpAttachSession names a session that exists, and has its password.
+// MayAttach reports whether an OpAttachSession names an existing session and carries that session's password.
 func (t *Tree) MayAttach(txn *Transaction) bool {
 	decoded, ok := decodeSessionBody(txn.Body)
 	s := t.sessions[txn.Session]

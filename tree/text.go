@@ -102,16 +102,17 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 	}
 }
 
-// textDemand describes the text that needs space. repack uses it to decide how much to leave free, because more texts
-// of that kind probably follow.
+// textDemand describes the text that needs space. The method 'repack' uses it to decide how much space to leave free,
+// because more texts of that kind probably follow.
 type textDemand struct {
 	nodes  bool // it belongs to a new node
 	longer bool // much longer than the text that it replaces
 }
 
 // Repacking a block copies up to 2 MiB, and one transaction can touch every block. So each transaction has a budget for
-// repacking. Servers may spend it differently, because their memory layouts differ. Once it is used up, a text that
-// does not fit into its block gets a buffer of its own until it changes again.
+// repacking. Servers may spend that budget differently, because their memory layouts differ. Once the budget is used
+// up, a text that does not fit into its block gets a buffer of its own, and keeps that buffer until the text changes
+// again.
 const (
 	repackCostMax      = 10_000 // in the units of budget.go; a long transaction gets more, because it fills blocks
 	repackCost         = 100    // the cost of visiting the nodes of a block

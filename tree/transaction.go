@@ -46,7 +46,7 @@ const (
 	opTryRemove            Op = 36
 )
 
-// Settings are the leader's settings that affect the outcome. They are part of the transaction,
+// Settings are the leader's settings that affect the outcome of a transaction. They are part of the transaction,
 // because no local setting may influence Apply.
 type Settings uint8
 

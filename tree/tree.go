@@ -239,8 +239,8 @@ func (t *Tree) Lives(path string, nowMs int64) bool {
 	return n != nil && !n.isIdle(nowMs)
 }
 
-// WithPrefix yields the siblings whose paths begin with prefix, with their data. The data is valid only until the next
-// znode is yielded.
+// WithPrefix yields the paths and the data of the znodes whose paths begin with prefix and have no further slash after
+// it. The data is valid only until the next znode is yielded.
 func (t *Tree) WithPrefix(prefix string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		parent := t.nodes.find(wire.Parent(prefix))

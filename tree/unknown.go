@@ -8,8 +8,9 @@ import (
 )
 
 // CheckKnown returns an error if the transaction uses a feature that only a later release knows. This release's Apply
-// would report such a transaction as failed, although servers of the later release have applied it. Every release
-// refuses unknown features before it proposes, so a client cannot cause this error.
+// would report such a transaction as failed, although servers of the later release have applied it. A server of any
+// release refuses a request with a feature that it does not know before the request is proposed, so a client cannot
+// cause this error.
 func (txn *Transaction) CheckKnown() error {
 	if _, refused := txn.Refused(); refused { // a refused transaction fails in every release
 		return nil

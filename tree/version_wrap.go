@@ -8,7 +8,8 @@ import (
 
 // A version has 32 bits. After four billion changes it would be -1, which means "any" in a request, so two conditional
 // writes could both succeed. Apply cannot skip -1, because it must count in the same way as earlier releases. So the
-// leader prevents that version before it proposes (design note "The leader screens writes").
+// leader examines each write before proposing it, and keeps it from producing the version -1
+// (design note "The leader screens writes").
 
 // Wrap says how close a transaction brings a znode's version to -1.
 type Wrap struct {

@@ -31,8 +31,8 @@ func (r *WatchRegistry) Of(id WatcherID) (count int, bytes int64) {
 
 // Admits reports whether a connection may add a watch, given a limit on the memory of all watches; 0 means no limit.
 // Beyond the limit, it refuses a new watch only if the connection would then use more than half as much memory as the
-// connection that uses the most. So a client that leaks watches does not block the others. A watch on a path that the
-// connection already watches is always admitted.
+// connection that uses the most. So a client that leaks watches does not block the others. A watch is always admitted
+// if the connection already has one on the same path in the same table (data or child).
 func (r *WatchRegistry) Admits(id WatcherID, kind WatchKind, path []byte, limit int64) bool {
 	more := WatchBytes(len(path))
 	total := r.Bytes() + more

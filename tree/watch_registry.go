@@ -46,8 +46,8 @@ type pathWatches struct {
 	path    string
 	entries []watchEntry
 
-	// removed counts the entries without a mode. They stay until they are the majority, because closing each gap at once would take
-	// quadratic time when all watchers leave.
+	// removed counts the entries without a mode. They stay until they are the majority, because deleting each one
+	// immediately would take quadratic time when all watchers leave.
 	removed int
 }
 
@@ -276,7 +276,7 @@ func (r *recursivePaths) add(path string, n int) {
 	r.parent, r.watchers = "", r.watchers[:0]
 }
 
-// candidates yields path and its ancestors if they may have a recursive watch.
+// candidates yields those paths, among the given path and its ancestors, that may have a recursive watch.
 func (r *recursivePaths) candidates(path string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if len(path) > 1 && !yield(pathRoot) {

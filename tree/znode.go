@@ -179,7 +179,7 @@ func (n *znode) stat() (s wire.Stat) {
 	return s
 }
 
-// putStat is stat without the copy, for the most frequent requests.
+// putStat writes n's Stat into s. The most frequent requests use it instead of stat(), which copies its result.
 func (n *znode) putStat(s *wire.Stat) {
 	r := n.revision()
 	s.Czxid, s.Ctime = int64(n.czxid), n.ctime
@@ -230,8 +230,8 @@ func (t *Tree) rememberPathHash(n *znode, path []byte) {
 	t.lastHash = hashPath(path)
 }
 
-// statTerm is a node's contribution to the digest without its data, so that a new child does not
-// rehash its parent's data.
+// statTerm returns a node's contribution to the digest, apart from its data. The data has a separate term, so that
+// adding a child, which changes the parent's Stat, does not require hashing the parent's data again.
 func (t *Tree) statTerm(n *znode) uint64 { return t.statTermAt(n, t.pathHash(n), n.revision()) }
 
 // statTermAt is statTerm for a caller that has n's path hash and revision at hand.

@@ -3,8 +3,8 @@ package wire
 // PasswordBytes is the size of a session's password.
 const PasswordBytes = 16
 
-// ConnectRequest is the first frame of a connection. Clients up to 3.3 omit the last byte, the read-only flag, and
-// expect a reply without it.
+// ConnectRequest is the first frame of a connection. Its last byte is the read-only flag. Clients up to ZooKeeper 3.3
+// omit that byte, and expect a reply without it.
 type ConnectRequest struct {
 	ProtocolVersion int32
 	LastZxidSeen    int64

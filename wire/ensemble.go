@@ -124,8 +124,8 @@ func (s *EnsembleServer) OnlyLocal(members []EnsembleServer) bool {
 	return false
 }
 
-// Anywhere reports whether the host is an unspecified address, such as 0.0.0.0. A server in a container often writes that
-// for itself, and other servers cannot dial it.
+// Anywhere reports whether the host is an unspecified address, such as 0.0.0.0. A server in a container often has such
+// an address in its own server line, but other servers cannot reach it at that address.
 func (a EnsembleAddress) Anywhere() bool { return unspecified(a.Host) }
 
 func unspecified(host string) bool {

@@ -2,8 +2,8 @@ package wire
 
 import "strconv"
 
-// ErrorCode is the err field of a reply. It implements error, but so does OK: use Err where
-// success must be a nil error.
+// ErrorCode is the err field of a reply. It implements error, so even the code OK is a non-nil error. Use the method
+// Err, which returns nil for OK.
 type ErrorCode int32
 
 // The codes of ZooKeeper 3.9.
@@ -42,8 +42,8 @@ const (
 	ErrThrottledOp                  ErrorCode = -127
 )
 
-// ErrSessionPassword means that a client sent the wrong password for a live session. Servers do not
-// send it to clients, but report that the session expired.
+// ErrSessionPassword means that a client sent the wrong password for a live session. Servers never send this code; they
+// tell the client that the session has expired instead.
 const ErrSessionPassword ErrorCode = -1001
 
 var errorNames = map[ErrorCode]string{

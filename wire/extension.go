@@ -20,7 +20,7 @@ const (
 	OpMirror          OpCode = 2007 // for operators: makes this cluster a copy of another one
 )
 
-// Error codes of these operations that ZooKeeper does not have.
+// The error codes that the extension operations add. ZooKeeper does not have these codes.
 const (
 	ErrReplyTooLarge     ErrorCode = -2001 // the reply to a read exceeds the client's limit
 	ErrLimitExceeded     ErrorCode = -2002 // a limit was exceeded; nothing was changed
@@ -38,7 +38,8 @@ const extensionFirst = OpLinearizable
 // Extensions is a set of extension operations.
 type Extensions uint32
 
-// ExtensionsOf returns the set of the given operations, without those that ZooKeeper has.
+// ExtensionsOf returns the set of the given operations. It ignores those whose numbers are outside the range of
+// extensions.
 func ExtensionsOf(ops ...OpCode) Extensions {
 	var e Extensions
 	for _, op := range ops {

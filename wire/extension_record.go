@@ -18,9 +18,9 @@ func (l *LinearizableRequest) Decode(r *Reader) { l.Op, l.Body = OpCode(r.Int())
 // PageStats asks for the Stat of every child in a page.
 const PageStats int32 = 1
 
-// PageKinds asks, together with PageStats, for the kind of every child in place of its EphemeralOwner. The value is 0
-// for a persistent znode, the time to live in milliseconds for a TTL znode, or one of the PageKind constants. Servers
-// up to 0.4.0 reply with ErrBadArguments.
+// PageKinds is a flag that is used together with PageStats. It asks the server to put each child's kind into the field
+// EphemeralOwner of the child's Stat. That field is then 0 for a persistent znode, the time to live in milliseconds for
+// a TTL znode, or one of the PageKind constants. Servers up to 0.4.0 reply with ErrBadArguments.
 const PageKinds int32 = 2
 
 // The kinds of PageKinds.

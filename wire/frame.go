@@ -20,7 +20,8 @@ func FrameLength(b [FrameHeaderBytes]byte, limit int) (int, bool) {
 	return int(n), n >= 0 && int64(n) <= int64(limit)
 }
 
-// BeginFrame reserves space for the frame length. Note len(dst) before the call, and pass that value to EndFrame.
+// BeginFrame reserves space for the frame length. The caller must save len(dst) before the call, and later pass that
+// value to EndFrame.
 func BeginFrame(dst []byte) []byte { return append(dst, 0, 0, 0, 0) }
 
 // EndFrame fills in the length of the frame that began at offset start.

@@ -36,8 +36,10 @@ const (
 	MirrorGone                          // another cluster has taken over
 )
 
-// MirrorRequest is the record of OpMirror. Entries depends on the step: a sequence of MirrorSession
-// or MirrorNode records, or of buffers with one transaction each, as in ZooKeeper's log; or a text with HOST:PORT,...
+// MirrorRequest is the record of OpMirror. The content of Entries depends on the step. For MirrorSessions and
+// MirrorNodes, it is a sequence of MirrorSession or MirrorNode records. For MirrorTransactions, it is a sequence of
+// buffers, each with one transaction as in ZooKeeper's log. For MirrorForward, it is a text that lists HOST:PORT
+// addresses, separated by commas.
 type MirrorRequest struct {
 	Step     MirrorStep
 	Copy     int64 // in the steps from MirrorClear to MirrorFollow: the copy's id, valid until the next MirrorBegin

@@ -56,8 +56,8 @@ func checkComponent[T ~string | ~[]byte](p T, start, end int) bool {
 	return true
 }
 
-// isForbiddenRune reports whether a rune above ASCII is refused. ZooKeeper checks UTF-16 units and
-// refuses surrogates, and with them everything beyond the basic plane.
+// isForbiddenRune reports whether a rune is refused in a path. It must not be called for printable ASCII characters.
+// ZooKeeper checks UTF-16 units and refuses surrogates, so it refuses every rune beyond the basic plane.
 func isForbiddenRune(r rune) bool {
 	return r <= 0x9f || r >= 0xd800 && r <= 0xf8ff || r >= 0xfff0
 }

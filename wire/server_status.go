@@ -36,7 +36,8 @@ type ServerStatus struct {
 	// addresses in Members then lead to the original cluster.
 	Elsewhere []string `json:"elsewhere,omitempty"`
 
-	// The members' weights above 1 and their groups, by server number; since 0.8.0.
+	// Weights and Groups give the members' weights and groups by server number, since 0.8.0. Weights lists only weights
+	// above 1.
 	Weights map[uint32]uint16 `json:"weights,omitempty"`
 	Groups  map[uint32]uint16 `json:"groups,omitempty"`
 

@@ -2,8 +2,9 @@ package wire
 
 import "regexp"
 
-// NumberOfZero is zabkeeper's number for the server that a zoo.cfg calls 0, because in zabkeeper 0 means no server. A
-// session ID has only the low byte of a server's number, so the IDs of that server's sessions still show 0.
+// NumberOfZero is zabkeeper's number for the server that a zoo.cfg calls 0. That server needs another number because
+// zabkeeper uses 0 to mean no server. A session ID has only the low byte of a server's number, so the IDs of that
+// server's sessions still show 0.
 const NumberOfZero = 256
 
 var (

@@ -8,9 +8,9 @@ var fourLetterWords = [...]string{
 	"oper", "roll", "ruok", "self", "srst", "srvr", "stat", "stmk", "wchc", "wchp", "wchs",
 }
 
-// Routed is the first thing that a router (a load balancer or proxy) sends on a connection that it opens for a client. The
-// connection has the router's address, which must not give the client an operator's rights.
-// ZooKeeper does not have this.
+// Routed is the first thing that a router (a load balancer or proxy) sends on a connection that it opens for a client.
+// Such a connection comes from the router's address, so this marker tells the server not to give the client an
+// operator's rights because of that address. ZooKeeper has no such marker.
 const Routed = "rtd:"
 
 // FourLetterWord returns the command in the first four bytes of a connection, if they are one.

@@ -76,9 +76,9 @@ func (c *Core) onDonorProposal(l *link, m *Message) {
 	c.commitAdopted(min(m.Commit, c.last))
 }
 
-// commitAdopted adopts the donor's commit point z during the pull. Otherwise memory would keep growing, because only
-// delivered records can leave it. This is safe because a proposal has just shown that this log is a prefix of the
-// donor's, so its records up to z are the committed ones.
+// commitAdopted adopts the donor's commit point z during the pull. If the leader committed nothing during the pull, it
+// would use ever more memory, because only delivered records can be dropped from memory. Adopting z is safe because a
+// proposal has just shown that this log is a prefix of the donor's, so its records up to z are the committed ones.
 func (c *Core) commitAdopted(z zxid.Zxid) {
 	if _, held := c.tail.at(z); held && z > c.committed {
 		c.setCommitted(z)
@@ -86,7 +86,8 @@ func (c *Core) commitAdopted(z zxid.Zxid) {
 	}
 }
 
-// acknowledgeToDonor tells the donor what is durable here, which frees its window for more records.
+// acknowledgeToDonor tells the donor what is durable here, so that the donor may send more records. It sends nothing
+// while the backlog is full.
 func (c *Core) acknowledgeToDonor() {
 	if c.lead.donor != 0 && !c.backlogFull() {
 		c.send(c.lead.donor, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})

@@ -9,9 +9,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Audit checks that the fields of each core mean what their comments say, both within that core and in what it believes
-// about the other cores (rule fields-mean-what-they-say). It returns an error for the first violation. It is for tests
-// that run whole clusters in one process, and may be called between any two calls of the cores. It changes nothing.
+// Audit checks that the fields of each core mean what their comments say. It checks each core by itself, and then
+// compares what that core believes about the other cores with their real state (rule fields-mean-what-they-say). It
+// returns an error for the first violation. It is for tests that run whole clusters in one process, and may be called
+// between any two calls of the cores. It changes nothing.
 //
 // The cores are those of the running servers of one cluster. Leave out a server whose disk has lost what it
 // had reported as durable, unless it has a new incarnation.

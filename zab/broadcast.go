@@ -112,8 +112,9 @@ func (c *Core) acknowledge() {
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }
 
-// onAcknowledge notes that a follower has the leader's log up to z on its disk. It need not compare epochs: a link
-// keeps the order of messages, and has no cursor between the offer of an epoch and the reply.
+// onAcknowledge notes that a follower has the leader's log up to z on its disk. It need not compare epochs. A link
+// keeps the order of messages, so an acknowledgment from an earlier epoch arrives before the reply to the offer of the
+// current one. Until that reply the link has no cursor, and acknowledgments are ignored.
 func (c *Core) onAcknowledge(l *link, z zxid.Zxid) {
 	if !l.hasCursor() || z > l.sent {
 		return // the acknowledgment belongs to an older cursor, or is invalid
@@ -128,9 +129,8 @@ func (c *Core) onAcknowledge(l *link, z zxid.Zxid) {
 	c.deliver()
 }
 
-// advanceCommit commits what a majority of every configuration in force has
-// (rule majority-commits), and only records of this leader's own epoch
-// (rule commit-own-epoch).
+// advanceCommit moves the commit point to the last record that a majority of every configuration in force has on disk
+// (rule majority-commits). It does so only if that record belongs to this leader's own epoch (rule commit-own-epoch).
 func (c *Core) advanceCommit() {
 	if c.role != Leading || c.phase < Synchronization {
 		return

@@ -146,8 +146,8 @@ func DecodeConfiguration(b []byte) (*Configuration, error) {
 	return c, nil
 }
 
-// survivesEncoding reports whether c survives encoding and decoding. Otherwise other servers would read
-// other members, and wait for votes of servers that do not exist.
+// survivesEncoding reports whether c survives encoding and decoding. If a configuration that fails this check were
+// proposed, other servers would decode a different list of members, and wait for votes of servers that do not exist.
 func (c *Configuration) survivesEncoding() bool {
 	decoded, err := DecodeConfiguration(AppendConfiguration(nil, c))
 	return err == nil && decoded.Cluster == c.Cluster && slices.Equal(decoded.Members, c.Members)

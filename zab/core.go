@@ -80,9 +80,9 @@ type Core struct {
 	last      zxid.Zxid // the last record, durable or not
 	durable   zxid.Zxid // the last record on this server's disk; 0 while a snapshot is being installed
 
-	// Each record carries a chain hash of the whole history up to it. A new record must continue lastChain, which
-	// detects another history with the same zxids. deliveredChain is kept because the log may be truncated back to
-	// delivered when that record is no longer in memory.
+	// Each record carries a chain hash of the whole history up to it. A new record must continue lastChain, and that
+	// check detects another history with the same zxids. deliveredChain is the hash at the last delivered record. It is
+	// kept because the log may be truncated back to that record when the record itself is no longer in memory.
 	lastChain      uint64
 	deliveredChain uint64
 
@@ -161,7 +161,8 @@ func New(o Options, rec Recovered) *Core {
 	if rec.Committed != nil {
 		c.members.learn(configAt{rec.CommittedAt, rec.Committed})
 		if rec.Committed.Table == o.TableHash {
-			// The table was written for these members; the server and its file may have missed later changes.
+			// This configuration follows this server's node table, so the table was written for these members. Remember
+			// them now: the members may have changed since, without this server or its table's file learning of it.
 			c.membersAtStart = rec.Committed.Members
 		}
 	}

@@ -11,7 +11,8 @@ import (
 
 // cursor is the position of one transfer of records, from a leader to a follower or from a donor to its
 // leader. The same cursor sends old records and new ones, so there is no switch from catching up to live
-// traffic at which a record could be lost (rule one-cursor). It is zero before stage sendingSnapshot.
+// traffic at which a record could be lost (rule one-cursor). The cursor is zero until its link reaches stage
+// sendingSnapshot or a later one.
 type cursor struct {
 	// sent is where the other log ends once everything in flight has arrived. The next proposal continues there.
 	sent zxid.Zxid
@@ -153,8 +154,8 @@ func (c *Core) windowFull(l *link) bool {
 	return l.windowBytes >= c.opt.WindowBytes || l.windowCount >= c.opt.WindowRecords
 }
 
-// LogRead answers Ready.ReadLog with the encoded records after the cursor of link id. If there are
-// none, the log no longer has the records, and the link is closed so that the follower starts over.
+// LogRead answers Ready.ReadLog with the encoded records after the cursor of link id. An empty argument 'raw' means
+// that the log no longer has those records. The link is then closed so that the follower starts over.
 func (c *Core) LogRead(id LinkID, after zxid.Zxid, raw []byte) {
 	l := c.link(id)
 	if l == nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Phase 1, discovery: the leader gets a quorum to promise a new epoch, and learns which of them has the most recent
-// log. The steps of the leader and of the followers appear in the order in which they happen.
+// Phase 1, discovery: the leader gets a quorum to promise a new epoch, and learns which server of that quorum has the
+// most recent log. The steps of the leader and of the followers appear in the order in which they happen.
 
 // sendInfo introduces this follower to its leader.
 func (c *Core) sendInfo(l *link) {
@@ -81,8 +81,9 @@ func (c *Core) highestAccepted() zxid.Epoch {
 // The leader chooses an epoch above those that the other servers claim to have accepted, and there are only 2^31
 // epochs. So the leader believes a claim only if it exceeds the leader's own accepted epoch by no more than a limit.
 // For a voter, the limit is 1/2048 of the remaining epochs. That is more than any series of failed elections uses, and
-// one false claim cannot use up all epochs. For other servers the limit is at most nonVoterAheadMax, which still lets a
-// server that was removed while it tried to lead follow again.
+// one false claim cannot use up all epochs. For other servers the limit is at most nonVoterAheadMax. That is enough for
+// a server that raised its epoch by trying to lead while it was being removed, so such a server can still become a
+// follower.
 const (
 	voterAheadDivisor = 2048
 	nonVoterAheadMax  = 1 << 10
@@ -225,8 +226,9 @@ func (c *Core) maybeEstablish() {
 	c.establish()
 }
 
-// epochIsTaken reports whether all connected voters have replied and form a quorum, but too many of them have promised
-// this epoch to another server. The leader would then wait for its deadline in vain (rule restart-discovery).
+// epochIsTaken reports whether all voters that were offered the epoch have replied and form a quorum, but too many of
+// them have promised this epoch to another server. The leader would then wait for its deadline in vain
+// (rule restart-discovery).
 func (c *Core) epochIsTaken() bool {
 	for _, l := range c.lead.links {
 		if l.stage == offered && c.peerHasVote(l) {

@@ -26,8 +26,8 @@
 //
 // A server is Looking, Leading or Following (transitions.go); an observer follows without a vote. A leader
 // and its followers go through the three phases of the Zab paper: Discovery, Synchronization and Broadcast.
-// Each phase has a file of that name, with the steps of both sides in their order. stepLeader and
-// stepFollower dispatch the messages. The leader tracks how far each follower is in the stage of its link.
+// Each phase has a file of that name, with the steps of both sides in their order. stepLeader and stepFollower dispatch
+// the messages. The leader records each follower's progress in the field 'stage' of that follower's link.
 //
 // The paper's terms have these names here:
 //
@@ -73,10 +73,10 @@
 //
 // A follower leaves a leader that is silent (checkLeader) or refuses connections (DialFailed). A leader steps
 // down when no quorum answers its pings (tickLeader). Both are Looking again, and a new leader goes through
-// the six steps of "A new leader". It has every committed record: a quorum stored that record, a quorum has
-// promised the new epoch, and the two share a server, whose log the leader has considered in step 4.
-// If the leader chose a more recent log, that has the record too. Either it is longer in the same epoch, or it
-// begins with the history of a later leader, to which the same argument applies.
+// the six steps of "A new leader". The new leader then has every committed record: a quorum stored that record, a
+// quorum has promised the new epoch, and the two share a server, whose log the leader has considered in step 4. If the
+// leader chose a log that is more recent than that server's, the chosen log has the record too: either it is longer in
+// the same epoch, or it begins with the history of a later leader, to which the same argument applies.
 //
 // A server that restarts passes its promise and its log to New. It counts as committed only what its caller has
 // applied; the rest of the log waits for a leader. If an established leader exists, the server goes through those steps

@@ -2,9 +2,9 @@ package zab
 
 import "github.com/zabkeeper/zabkeeper/zab/zxid"
 
-// Doubt returns why this leader cannot count on a voter for the next write, or "" if it can. The voter must have the
-// records up to z on its disk. The result is a phrase for people, such as "is catching up", to be printed after the
-// server's name.
+// Doubt returns why this leader cannot count on a voter for the next write, or "" if it can. One such reason is that
+// the voter does not have the records up to z on its disk. The result is a phrase for people, such as "is catching up",
+// to be printed after the server's name.
 func (c *Core) Doubt(id zxid.ServerID, z zxid.Zxid) string {
 	if id == c.opt.Self {
 		if c.Stuck() {

@@ -20,13 +20,13 @@ type followership struct {
 	lastHeartbeat clock.Millis // when the last election heartbeat arrived that counted as contact; see Alive
 
 	// leaderReached says that a link to the leader has been up, and that the leader has neither denied that it leads nor
-	// sent an invalid message. If it is false when this server leaves, the election gets the event FollowFailed, and avoids
-	// that leader for a while.
+	// sent an invalid message. If leaderReached is false when this server leaves the leader, the election gets the
+	// event FollowFailed, and avoids that leader for a while.
 	leaderReached bool
 
-	// This server may dial its leader before that server knows that it leads, and then gets a Goodbye. Until
-	// redialUntil, a Goodbye only makes this server dial again. After that, it makes this server look for another
-	// leader.
+	// This server may dial its leader before the leader has learned that it was elected. The leader then answers with a
+	// Goodbye. Until redialUntil, a Goodbye only makes this server dial again. After that, it makes this server look
+	// for another leader.
 	redialUntil clock.Millis
 	redialAt    clock.Millis // when to dial again if there is no link; 0 means never
 
@@ -109,8 +109,8 @@ func (c *Core) redialSoon() {
 	c.follow.redialAt = c.now + max(1, c.opt.Timing.Ping/5)
 }
 
-// redial connects to the leader again, whose process may still run. Messages in flight were lost
-// with the link, so this server stops serving clients until it is synchronized again.
+// redial connects to the leader again after the link has ended, because the leader's process may still be running.
+// Messages in flight were lost with the link, so this server stops serving clients until it is synchronized again.
 func (c *Core) redial() {
 	c.follow.attachment = attachment{}
 	c.enter(Discovery)

@@ -13,7 +13,8 @@ import (
 // some that are, so that followers that lag a little are served without reading the disk. The
 // records are contiguous.
 type history struct {
-	// records[head:] are the records held. Dropping the oldest one only advances head; append reclaims the space later.
+	// records[head:] are the records held. Dropping the oldest one only advances head; the method 'append' reclaims the
+	// space later.
 	records []record.Record
 	head    int
 

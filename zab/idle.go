@@ -18,7 +18,7 @@ func (c *Core) RestsUntil() clock.Millis {
 	return c.leaderLostAt()
 }
 
-// leaderNextDeadline returns the time of the next ping or, if that is earlier, the time at which a silent member stops
+// leaderNextDeadline returns the earlier of two times: that of the next ping, and that at which a silent member stops
 // counting for the quorum. The leader's other duties are retries and long timeouts, which can wait for the ping.
 func (c *Core) leaderNextDeadline() clock.Millis {
 	if c.lead.leaving || c.members.pending() {

@@ -15,8 +15,9 @@ import (
 type diskWatch struct {
 	since clock.Millis // when the disk last completed an operation, or got work after it had none
 
-	// usualWait is the longest of the disk's recent waits. It rises at once, up to SyncLimit, and falls by an eighth with
-	// each shorter wait. So a disk that is always slow does not count as stuck.
+	// usualWait is the longest time that the disk has recently needed for an operation. A slower operation raises it at
+	// once, up to SyncLimit, and each faster one lowers it by at most an eighth. So a disk that is always slow does not
+	// count as stuck.
 	usualWait clock.Millis
 }
 

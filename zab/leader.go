@@ -11,8 +11,8 @@ import (
 )
 
 // leadership is the state of a leader, from Lead until it looks for a leader again. In that time it may try several
-// epochs, because discovery restarts or because it renews its epoch. State that holds for only one epoch is in attempt,
-// and in the exchange of each link; abandonEpoch replaces them all.
+// epochs, because discovery restarts or because it renews its epoch. State that holds for only one epoch is in the
+// embedded struct 'attempt', and in the struct 'exchange' of each link; abandonEpoch replaces them all.
 type leadership struct {
 	attempt
 
@@ -23,8 +23,8 @@ type leadership struct {
 	nextPing   clock.Millis // when the next periodic ping is due
 	nextReview clock.Millis // when to look for changes that this leader should begin
 
-	// Replies repeat these numbers. They are never reset, not even with the epoch, so that a late reply cannot be taken
-	// for the reply to a newer message.
+	// A ping or an offer carries one of these numbers, and the reply repeats it. The numbers are not reset when this
+	// leader changes its epoch, so that a late reply cannot be taken for the reply to a newer message.
 	pingSeq uint64 // number of rounds of pings sent
 	offers  uint64 // number of new_epoch messages sent
 
@@ -283,8 +283,8 @@ func (c *Core) answeredRecently(m *Member) bool {
 	return ok && c.now-at <= c.timeoutFor(c.opt.Timing.Quorum, m.ID)
 }
 
-// ping sends a round of pings, and changes nothing else. Reads rely on that, because the index of a read must belong to
-// the epoch in which its ping was sent (rule confirm-before-reading).
+// ping sends a round of pings, and has no other effect; in particular, it never changes the epoch. Reads rely on that,
+// because the index of a read must belong to the epoch in which its ping was sent (rule confirm-before-reading).
 func (c *Core) ping() {
 	c.lead.nextPing = clock.NextBeat(c.now, c.opt.Timing.Ping)
 	c.lead.pingSeq++

@@ -30,8 +30,8 @@ type followerInfo struct {
 	format uint8  // the newest data format that it reads
 }
 
-// exchange is what has happened on a link since the latest offer of an epoch. Both ends replace it with
-// every offer, and the leader also when it abandons its epoch.
+// exchange is what has happened on a link since the latest offer of an epoch. Both ends reset it whenever an epoch is
+// offered. The leader also resets it when it abandons its epoch.
 type exchange struct {
 	cursor
 

@@ -163,7 +163,8 @@ func (c *Core) deliver() {
 		c.deliveredChain = records[len(records)-1].Chain
 		c.checkServing()
 	}
-	// Keep records in memory until they are durable, because followers get any trimmed records from the log on disk.
+	// Keep records in memory until they are durable, because a record that is dropped from memory can reach a follower
+	// only by being read from the log on disk.
 	c.tail.trim(min(c.delivered, c.durable), c.opt.HistoryBytes)
 }
 

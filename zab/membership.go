@@ -61,7 +61,7 @@ func (ms *membership) later() []configAt {
 
 // inForce returns the configurations of which a commit needs a quorum: the newest committed one, and a later one if the
 // log has one (rule members-in-force). If the log has two later ones, the first of them is known to be committed
-// (rule one-change-at-a-time), and takes the place of the older one.
+// (rule one-change-at-a-time), and takes the place of the configuration in the field 'committed'.
 func (ms *membership) inForce() []configAt {
 	base := ms.committed
 	later := ms.later()

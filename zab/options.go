@@ -42,9 +42,9 @@ type Options struct {
 	TableRewritten bool
 	// TableIncomplete is set if the table lacks this server's own address. Such a table causes no change of the members either.
 	TableIncomplete bool
-	// Complete returns the full address of a member, because the node table may lack its port for clients. It is nil if
-	// the table's addresses are complete. Complete and AtAddress are called within the Core's methods, so they must not
-	// wait for a lock or write to a log.
+	// Complete returns the full address of a member. It is needed because the node table may lack the member's port for
+	// clients. Complete is nil if the table's addresses are complete. Complete and AtAddress are called within the
+	// Core's methods, so they must not wait for a lock or write to a log.
 	Complete func(*Member) string
 	// AtAddress reports whether the server with this data directory runs at a member's address. If AtAddress is nil,
 	// every server is assumed to do so.
@@ -53,8 +53,8 @@ type Options struct {
 	// cannot be continued, and returns the oldest snapshot that is worth sending. The argument 'shared' is always 0.
 	//
 	// If the result is not 0, an empty server gets a snapshot even if the log has all records. The result must not be
-	// later than the last delivered record. Like Complete, Shortcut must not block. If it is nil, the log is always
-	// preferred to a snapshot.
+	// later than the last delivered record. Like Complete, Shortcut must not block. If Shortcut is nil, the log is
+	// always preferred to a snapshot.
 	Shortcut func(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid
 	// HasClients is not called.
 	//

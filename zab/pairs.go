@@ -38,8 +38,9 @@ func (c *Core) acknowledgeTo(l *link) {
 	c.send(l.id, Message{Kind: Acknowledge, Epoch: c.epoch, Zxid: c.durable})
 }
 
-// onLeaderAcknowledge notes that the leader's disk has the records up to z. The leader says so to the other server of
-// a pair, and to a donor: a follower whose more recent log it copies before it leads (adoption.go).
+// onLeaderAcknowledge notes that the leader's disk has the records up to z. The leader sends such an acknowledgment to
+// a follower with which it forms a pair. It also sends one to a donor, which is a follower whose more recent log the
+// leader copies before it is established (adoption.go).
 func (c *Core) onLeaderAcknowledge(l *link, z zxid.Zxid) {
 	l.freeWindow(z)
 	l.leaderAcked = z

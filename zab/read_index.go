@@ -47,9 +47,9 @@ func (c *Core) onReadRequest(l *link, round uint64) {
 }
 
 // confirmsOwnReads reports whether l's server has accepted this leader's epoch, and forms a quorum with it. A read
-// request from that server then proves what a pong would: the server had promised no later epoch when its reads began
-// (rule a-request-confirms). The request proves nothing about other servers' reads, which may have begun after it was
-// sent.
+// request from that follower then proves the same as a pong: the follower had promised no later epoch when its reads
+// began (rule a-request-confirms). The request proves nothing about other servers' reads, which may have begun after it
+// was sent.
 func (c *Core) confirmsOwnReads(l *link) bool {
 	return c.quorumOfLinks(func(other *link) bool { return other == l && l.stage >= promised })
 }

@@ -19,12 +19,10 @@ var (
 	ErrReconfigNoQuorum = errors.New("no quorum of the new voters is connected and up to date")
 )
 
-// Reconfigure orders a configuration with these members
-// (design note "One record changes any number of members"). They must be in ascending order of
-// their numbers, and at least one must vote. From its record on, a commit needs a majority of the
-// old and of the new voters; once the configuration is committed, a majority of the new ones is
-// enough (rule two-majorities). The vote of a new voter counts once the voter is up to date.
-// CanPropose must hold.
+// Reconfigure proposes a configuration with these members (design note "One record changes any number of members").
+// They must be in ascending order of their numbers, and at least one must vote. From its record on, a commit needs a
+// majority of the old and of the new voters; once the configuration is committed, a majority of the new ones is enough
+// (rule two-majorities). The vote of a new voter counts once the voter is up to date. CanPropose must hold.
 func (c *Core) Reconfigure(members []Member, origin zxid.ServerID, request uint64) error {
 	next, err := c.nextConfiguration(members)
 	if err != nil {

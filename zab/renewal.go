@@ -49,8 +49,9 @@ func (c *Core) RenewAbove(e zxid.Epoch) {
 	}
 }
 
-// onStuckFollower handles a server that promised a higher epoch to a leader that then failed. That server must refuse
-// this leader's epoch, and can follow only if this leader moves to a still higher one (rule free-stuck-followers).
+// onStuckFollower handles a follower that has promised a higher epoch to another leader, which then failed. The
+// follower must refuse this leader's epoch, and can follow only if this leader moves to a still higher one
+// (rule free-stuck-followers).
 func (c *Core) onStuckFollower(l *link) {
 	if l.accepted < c.epoch {
 		return // the leader has moved on since

@@ -19,8 +19,9 @@ type Snapshot struct {
 	ConfigZxid zxid.Zxid
 }
 
-// AwaitsSnapshot reports whether the snapshot that Ready asked for is still needed on link id. The caller asks right
-// before it sends one: any other snapshot would replace records that the receiver may have acknowledged.
+// AwaitsSnapshot reports whether the snapshot that Ready asked for is still needed on link id. The caller must check
+// this right before it sends a snapshot, because a snapshot that is no longer needed would replace records that the
+// receiver may have acknowledged.
 func (c *Core) AwaitsSnapshot(id LinkID) bool {
 	l := c.link(id)
 	return l != nil && l.stage == sendingSnapshot

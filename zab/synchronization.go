@@ -104,10 +104,10 @@ func (c *Core) openCursor(l *link, other *Message) syncMode {
 		c.send(l.id, Message{Kind: Truncate, Epoch: c.epoch, Zxid: common})
 		mode = syncTruncate
 	}
-	// An empty proposal tells the other server that its log is now a prefix of this one. There may be nothing else to
-	// send, and the other server may have to repeat an acknowledgement that was lost with an earlier link. If the chain
-	// hash at that point is no longer in memory, there are records to send, and the first of them serves the same
-	// purpose.
+	// An empty proposal tells the other server that its log is now a prefix of this one. It is needed because there may
+	// be no records to send, while the other server may have to repeat an acknowledgment that was lost with an earlier
+	// link. If the chain hash of the last common record is no longer in memory, there are records to send, and the
+	// first of them serves the same purpose.
 	if chain, inMemory := c.chainAt(common); inMemory {
 		c.send(l.id, Message{Kind: Proposal, Epoch: c.epoch, Prev: common, Chain: chain, Commit: c.committed})
 	}
@@ -172,8 +172,8 @@ func lacksCommitted(after zxid.Zxid) string {
 const copyAdvice = "so an older copy of its data was restored; to keep them, give this server's data directory to " +
 	"'zabkeeper backup restore', otherwise move it aside; 'zabkeeper backup verify' shows the time of its last write"
 
-// upToDateLag is how many records a follower may lag when the leader declares it up to date. It
-// applies them before it serves clients (rule catch-up-before-serving).
+// upToDateLag is how many records a follower may lag when the leader declares it up to date. The follower applies those
+// records before it serves clients (rule catch-up-before-serving).
 const upToDateLag = 2000
 
 // maybeUpToDate tells a follower that it may serve clients, once it has nearly caught up.

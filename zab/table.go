@@ -152,8 +152,9 @@ func membersOf(rows []nodetable.Row) (members []Member) {
 // TableRequest is a change of the members that a node table asks for, and what it waits for.
 type TableRequest struct {
 	Adds, Removes, Changes []zxid.ServerID
-	// Elsewhere lists the voters that run with another table, if the rest are not a quorum. Awaits lists the servers
-	// that must be up to date before the change. Only a leader fills in these fields.
+	// Elsewhere lists the voters that are not known to run with this table. It is set only if the voters that do run
+	// with it are not a quorum. Awaits lists the servers that must be up to date before the change. Only a leader fills
+	// in these fields.
 	Elsewhere, Awaits []zxid.ServerID
 	// TooFew is set if the table omits so many of the present voters that those it lists are not a quorum. Such a table
 	// can never take effect.

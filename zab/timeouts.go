@@ -58,8 +58,9 @@ func (c *Core) Alive(id zxid.ServerID) {
 	}
 }
 
-// heartbeatMayCount reports whether a heartbeat may stand in for a link that has been silent since lastReceivedAt. The heartbeat
-// grants one more timeout, and all of them together must stay within stallsMax timeouts.
+// heartbeatMayCount reports whether a heartbeat may stand in for a link that has been silent since lastReceivedAt. A
+// heartbeat that counts lets the link stay silent for one more timeout. It counts only if the whole silence would then
+// last no longer than stallsMax timeouts; Timing.SyncLimit can lower that limit.
 func (c *Core) heartbeatMayCount(timeout clock.Millis, id zxid.ServerID, lastReceivedAt clock.Millis) bool {
 	oneTimeout := c.timeoutFor(timeout, id)
 	totalLimit := withAllowance(oneTimeout, (stallsMax-1)*oneTimeout, c.opt.Timing.SyncLimit)
@@ -68,7 +69,8 @@ func (c *Core) heartbeatMayCount(timeout clock.Millis, id zxid.ServerID, lastRec
 
 // Disagrees reports an election heartbeat which says that server id has another leader than this server, or none. If
 // this server follows id and has not been offered an epoch yet, it must have chosen id because of an outdated
-// heartbeat, so it leaves id. Otherwise the two servers might follow each other (rule heartbeats-may-be-late).
+// heartbeat, so it leaves id once the time in redialUntil has passed. If it stayed, the two servers might follow each
+// other (rule heartbeats-may-be-late).
 func (c *Core) Disagrees(id zxid.ServerID) {
 	if c.role != Following || id != c.leader {
 		return
@@ -132,8 +134,8 @@ func (c *Core) responsive(l *link) bool {
 }
 
 // closeSilentLinks closes the links that have been silent for too long (rule hang-up-on-the-silent). A donor gets
-// little time, because the leader waits for it. The others get more: they may only have paused, and would lose their
-// clients with the link.
+// little time, because the leader waits for it. The other followers get more time: they may merely have paused, and
+// would lose their clients with the link.
 func (c *Core) closeSilentLinks() {
 	for _, l := range slices.Clone(c.lead.links) {
 		silent := c.now-l.lastReceivedAt > max(c.opt.Timing.Peer, c.opt.Timing.SyncLimit)

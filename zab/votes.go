@@ -28,9 +28,9 @@ func (c *Core) hasVoteIn(cfg *Configuration) bool {
 	return cfg.countsVote(c.opt.Self, c.opt.Incarnation)
 }
 
-// hasVote reports whether a configuration in force counts this server's vote. A server that
-// a pending configuration removes may still have to lead, because it can be the only one that has
-// that record.
+// hasVote reports whether a configuration in force counts this server's vote. Even if a pending configuration removes
+// this server, the server may still have to lead, because it can be the only one that has the record with that
+// configuration.
 func (c *Core) hasVote() bool {
 	return c.members.any(c.hasVoteIn)
 }

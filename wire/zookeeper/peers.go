@@ -74,7 +74,8 @@ func ReadPacket(r io.Reader, dataMax int32) (Packet, error) {
 	return p, d.err
 }
 
-// ReadSentTree is ReadTree for the tree after a packet of the kind Snapshot. It copies the tree's bytes to file.
+// ReadSentTree is like ReadTree, but reads the tree that follows a packet of the kind Snapshot. It also copies the
+// tree's bytes to the writer 'file'.
 func ReadSentTree(r io.Reader, to Receiver, file io.Writer) error {
 	if err := ReadTree(io.TeeReader(r, file), to); err != nil {
 		return err

@@ -49,8 +49,8 @@ func WriteTree(to io.Writer, c *Contents) (digest uint64, err error) {
 	return digest, w.Flush()
 }
 
-// AppendNode appends a znode of a snapshot, and returns its part of ZooKeeper's digest. acl is the number of its ACL,
-// which comes earlier in the snapshot.
+// AppendNode appends a znode of a snapshot, and returns its part of ZooKeeper's digest. The argument 'acl' is the
+// number of the znode's ACL in the table of ACLs, which comes earlier in the snapshot.
 func AppendNode(dst []byte, n *wire.MirrorNode, acl int64) (_ []byte, digest uint64) {
 	path := n.Path
 	if string(path) == "/" {

@@ -12,8 +12,8 @@ type Transaction struct {
 	body    []byte
 }
 
-// Decode reads an entry: a header, a record that depends on Op, and in newer logs a digest of the tree, which it
-// ignores. It returns false if the entry is malformed.
+// Decode reads an entry, which consists of a header and a record that depends on Op. In newer logs a digest of the tree
+// follows, and Decode ignores that digest. It returns false if the entry is malformed.
 func (t *Transaction) Decode(b []byte) bool {
 	r := wire.NewReader(b)
 	t.Session, t.Cxid, t.Zxid, t.TimeMs = uint64(r.Long()), r.Int(), r.Long(), r.Long()
@@ -65,8 +65,8 @@ func (t *Transaction) Changes(yield func(*Change) bool) {
 	}
 }
 
-// failed reports whether a step of a multi failed. ZooKeeper logs the steps before that one unchanged, and an OpError
-// for each of the rest.
+// failed reports whether a step of a multi failed. ZooKeeper logs the earlier steps unchanged, and logs an OpError for
+// the failed step and for each later one.
 func (t *Transaction) failed() bool {
 	if t.Op != wire.OpMulti {
 		return false

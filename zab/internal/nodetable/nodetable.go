@@ -105,7 +105,8 @@ func (s *Situation) withoutChange() Step {
 		return Step{Action: Readdress, Rows: s.Members}
 	}
 	// If a quorum runs with another edited table, transfer leadership to one of those servers. That table may remove
-	// this leader, which could then never be restarted with it (rule yield-to-the-table).
+	// this leader. The leader could then never be restarted with that table, so it could not make the change itself
+	// (rule yield-to-the-table).
 	var successors []zxid.ServerID
 	for _, other := range s.Connected {
 		edited := other.Table != 0 && other.Table != s.Follows && other.Table != s.Table.Hash
@@ -195,8 +196,9 @@ func (s *Situation) Wanted() []Row {
 	return wanted
 }
 
-// awaited returns the voters that the change has to wait for: those that are new or have another address, and are not up to
-// date with the same table yet. Without this, a wrong address in all tables would cost a vote (rule new-rows-at-hand).
+// awaited returns the voters that the change has to wait for: it waits for each voter that is new or has another
+// address, until that voter is up to date and runs with this server's table. Without this wait, an address that is
+// wrong in all tables would cost the cluster a vote (rule new-rows-at-hand).
 func (s *Situation) awaited(wanted []Row) (ids []zxid.ServerID) {
 	for _, row := range wanted {
 		if !row.Voter || row.ID == s.Self {

@@ -46,7 +46,9 @@ func (k *zooKey) readLine(text string) any {
 	switch {
 	case k.name == "admin.enableServer":
 		ours = word == "true"
-	case word == "yes" && (k.name == "sslQuorum" || k.name == "portUnification"): // earlier versions read it as off
+	case word == "yes" && (k.name == "sslQuorum" || k.name == "portUnification"):
+		// This is an exception: earlier versions read "yes" as off, although the operator asked for TLS. So ZooKeeper's
+		// reading applies.
 	case isSwitch && (k.rule.text == flagRule.text || slices.Contains(yesNoSwitches, k.name)):
 		ours = on
 	case theirs == nil && err == nil && k.effect.sets != "" && k.rule.what == isNumber: // the number is too large for Java

@@ -104,9 +104,9 @@ func (c *Core) openCursor(l *link, other *Message) syncMode {
 		c.send(l.id, Message{Kind: Truncate, Epoch: c.epoch, Zxid: common})
 		mode = syncTruncate
 	}
-	// An empty proposal tells the other server that its log is now a prefix of this one. It is needed because there may
-	// be no records to send, while the other server may have to repeat an acknowledgment that was lost with an earlier
-	// link. If the chain hash of the last common record is no longer in memory, there are records to send, and the
+	// An empty proposal tells the other server that its log is now a prefix of this one. It also makes that server repeat
+	// an acknowledgment that was lost with an earlier link, even if there are no records to send.
+	// If the chain hash of the last common record is no longer in memory, there are records to send, and the
 	// first of them serves the same purpose.
 	if chain, inMemory := c.chainAt(common); inMemory {
 		c.send(l.id, Message{Kind: Proposal, Epoch: c.epoch, Prev: common, Chain: chain, Commit: c.committed})

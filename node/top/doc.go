@@ -7,7 +7,8 @@
 //
 //   - A client gets an answer only if it is an operator, which the gate in package auth decides. A server that asks
 //     another server gets an answer only if it is a member of the cluster.
-//   - An operator can create a token, with which the web page of any member shows reports and owners to a browser.
+//   - An operator can create a token, with which the web page of any member shows a browser the reports, and which
+//     client owns an ephemeral znode.
 //   - A request needs no session, and a report needs no leader.
 //   - Every wait has a bound. A server that fails to answer is named in the Answer, which has all the rest.
 //   - Memory is bounded, and so is the time for which the state is locked. Large numbers are estimated from samples.

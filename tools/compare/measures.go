@@ -45,7 +45,8 @@ func onFresh(take func(ctx context.Context, l *lab, e *ensemble, add func(values
 // zooKeepers are the peers that implement all of ZooKeeper's protocol.
 var zooKeepers = []string{zabkeeper, zooKeeper}
 
-// withFloor lists the peers for measures that use only operations that the program floor implements.
+// withFloor lists all peers, including the minimal server of tools/floor. That server implements few operations, so only
+// some measures can use this list.
 var withFloor = peerNames
 
 // zabkeeperOnly is for measures that only compare zabkeeper with itself.

@@ -81,7 +81,9 @@ func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 	for {
 		s, from, end, err := l.locate(after)
 		if err != nil && len(dst) > start {
-			return dst, nil // the log was truncated in the meantime; the records read so far were valid
+			// The log may have been truncated in the meantime. The records read so far are valid, and an error that
+			// persists is returned by the next call.
+			return dst, nil
 		}
 		if err != nil || s == nil {
 			return dst, err

@@ -31,9 +31,7 @@ func main() {
 }
 
 func run(ctx context.Context, options client.Options, address string, out *log.Logger) error {
-	// If the session expires, this instance loses its registration and its leadership. It then registers and campaigns
-	// again.
-	c, err := client.DialService(ctx, options)
+	c, err := client.DialService(ctx, options) // if its session expires, the instance registers and campaigns again
 	if err != nil {
 		return err
 	}

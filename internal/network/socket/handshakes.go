@@ -34,10 +34,13 @@ const (
 
 	// How long a handshake may wait for its client before another handshake can take its slot. shortGrace allows for
 	// the round trips, and for a busy client. longGrace, for handshakes beyond shortBytes, is much less, so that the
-	// few long slots are freed quickly during a flood. It is too short for a distant client whose chain takes another
-	// round trip, but that matters only while all long slots are taken (design note "Stalled handshakes give way").
+	// few long slots are freed quickly during a flood.
 	shortGrace = 2 * time.Second
 	longGrace  = 50 * time.Millisecond
+
+	// longPatience is how long a handshake waits for a free long slot before it takes another one's. longGrace alone is
+	// too short for a distant client whose chain takes another round trip (design note "Stalled handshakes give way").
+	longPatience = 2 * time.Second
 
 	longSlotsMax = 64
 
@@ -55,8 +58,8 @@ func NewHandshakes(n int, memoryBytes int64) *Handshakes {
 	return &Handshakes{
 		fresh:      make(chan struct{}, n),
 		inProgress: make(chan struct{}, n),
-		all:        newSlots(int(all), shortGrace),
-		long:       newSlots(int(long), longGrace),
+		all:        newSlots(int(all), shortGrace, 0),
+		long:       newSlots(int(long), longGrace, longPatience),
 	}
 }
 

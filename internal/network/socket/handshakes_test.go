@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -91,10 +92,10 @@ func (s *sender) wasRead() bool {
 func TestStalledHandshakesGiveWay(t *testing.T) {
 	for name, c := range map[string]struct {
 		bytes, slots int
-		grace        time.Duration
+		grace, wait  time.Duration // wait is how long the next handshake has no slot
 	}{
-		"short": {shortBytes, 3, shortGrace},
-		"long":  {shortBytes + 1, 1, longGrace},
+		"short": {shortBytes, 3, shortGrace, shortGrace / 2},
+		"long":  {shortBytes + 1, 1, longGrace, longPatience},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -109,13 +110,69 @@ func TestStalledHandshakesGiveWay(t *testing.T) {
 
 				_, err := oldest.client.Write([]byte{0}) // a trickle does not renew the grace
 				require.NoError(t, err)
-				time.Sleep(c.grace / 2)
+				time.Sleep(c.wait)
 				require.True(t, next.wasRead())
 				require.ErrorIs(t, <-oldest.failed, errDisplaced)
 				require.Len(t, limit.long.taken, min(c.bytes-shortBytes, 1))
 			})
 		})
 	}
+}
+
+// receiveChain runs the handshake of a client whose long chain takes a second round trip.
+func receiveChain(ctx context.Context, limit *Handshakes, roundTrip time.Duration) error {
+	const half = shortBytes + flightBytes
+	server, client := net.Pipe()
+	sent := make(chan struct{})
+	go func() {
+		defer close(sent)
+		restArrives := time.After(roundTrip) // the kernel acknowledges data that the server has not read yet
+		_, _ = client.Write(make([]byte, half))
+		<-restArrives
+		_, _ = client.Write(make([]byte, half))
+	}()
+	h := &handshake{ctx: ctx, limit: limit}
+	var err error
+	for err == nil && h.received < 2*half {
+		_, err = h.receive(server)
+	}
+	h.end()
+	_ = server.Close()
+	<-sent
+	return err
+}
+
+func TestDistantClientsWithLongChainsAllConnect(t *testing.T) {
+	for _, memoryBytes := range []int64{32 << 20, 1 << 30} {
+		synctest.Test(t, func(t *testing.T) {
+			limit := NewHandshakes(1, memoryBytes)
+			var clients sync.WaitGroup
+			for range 500 {
+				clients.Go(func() { assert.NoError(t, receiveChain(t.Context(), limit, 300*time.Millisecond)) })
+				time.Sleep(time.Millisecond)
+			}
+			clients.Wait()
+		})
+	}
+}
+
+func TestDistantClientGetsThroughALastingFlood(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limit := NewHandshakes(1, 64<<20)
+		flood := func(length time.Duration) {
+			const pause = 10 * time.Millisecond
+			for range length / pause {
+				startSender(t, limit, shortBytes+1)
+				time.Sleep(pause)
+			}
+		}
+		flood(2 * longPatience)
+		result := make(chan error, 1)
+		go func() { result <- receiveChain(t.Context(), limit, 300*time.Millisecond) }()
+		flood(2 * longPatience)
+		require.Len(t, result, 1, "the client is still waiting")
+		require.NoError(t, <-result)
+	})
 }
 
 func TestSlowHandshakeStaysWhileThereIsRoom(t *testing.T) {

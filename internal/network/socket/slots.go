@@ -18,10 +18,40 @@ type slots struct {
 	offered chan struct{}
 	// grace is the total time that a handshake may wait for its client before it counts as stalled.
 	grace time.Duration
+	// patience is how long a handshake waits for a free slot before it accepts an offered one.
+	patience time.Duration
 }
 
-func newSlots(n int, grace time.Duration) *slots {
-	return &slots{taken: make(chan struct{}, n), offered: make(chan struct{}), grace: grace}
+func newSlots(n int, grace, patience time.Duration) *slots {
+	return &slots{
+		taken:    make(chan struct{}, n),
+		offered:  make(chan struct{}),
+		grace:    grace,
+		patience: patience,
+	}
+}
+
+// acquire waits for a slot. It prefers a free one, because taking an offered one ends another handshake.
+func (s *slots) acquire(ctx context.Context) error {
+	select {
+	case s.taken <- struct{}{}:
+		return nil
+	default:
+	}
+	var offered chan struct{} // nil until the patience has run out
+	impatient := time.After(s.patience)
+	for {
+		select {
+		case s.taken <- struct{}{}:
+			return nil
+		case <-impatient:
+			offered = s.offered
+		case <-offered:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }
 
 // slot is the place that one handshake holds among the slots. Only the goroutine that performs the handshake uses it.
@@ -36,15 +66,8 @@ func (s *slot) take(ctx context.Context, from *slots) error {
 	if s.of != nil {
 		return nil
 	}
-	select {
-	case from.taken <- struct{}{}: // prefer a free slot, because taking an offered one ends another handshake
-	default:
-		select {
-		case from.taken <- struct{}{}:
-		case <-from.offered:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	if err := from.acquire(ctx); err != nil {
+		return err
 	}
 	s.of = from
 	return nil

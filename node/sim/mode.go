@@ -114,7 +114,7 @@ func (w *World) randomTiming() timing {
 // randomThrottle lets the servers of some random runs refuse requests that have waited long. It leaves out runs with a
 // migration and runs in mode Lasting, because their clients do not repeat a refused request.
 func (w *World) randomThrottle() clients.Throttle {
-	if w.params.migrates || w.mode == Lasting || w.randomStream(61).IntN(4) > 0 {
+	if w.params.migrates || w.mode == Lasting || w.randomStream(69).IntN(4) > 0 {
 		return clients.Throttle{}
 	}
 	return clients.Throttle{Requests: 2, RefuseWait: 50 * time.Millisecond}

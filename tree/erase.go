@@ -7,8 +7,8 @@ import (
 )
 
 // EraseAuthIDs returns the body of a write in which the ID of each ACL entry with the scheme auth has been emptied.
-// Apply ignores that ID, but many programs put USER:PASSWORD there, and the log would store it. The write must have
-// passed CheckForm. EraseAuthIDs never changes the argument 'body'; it makes a copy if necessary.
+// Apply ignores that ID, but many programs put USER:PASSWORD there, and the log would store it. The result for a
+// malformed body is unspecified. EraseAuthIDs never changes the argument 'body'; it makes a copy if necessary.
 func EraseAuthIDs(op wire.OpCode, body []byte) []byte {
 	switch {
 	case op == wire.OpMulti && mayHaveAuthEntry(body):
@@ -59,7 +59,7 @@ func appendErased(dst []byte, op wire.OpCode, record []byte) []byte {
 	dst = append(dst, beforeACL...)
 	dst = wire.AppendInt(dst, int32(list.Len()))
 	for e := range list.All {
-		// A null or empty ID is left as it is, so that a sidecar still recognizes the write's receipt.
+		// A null or empty ID is left as it is, so that a sidecar before 0.14.0 still recognizes the write's receipt.
 		if string(e.Scheme) == schemeAuth && len(e.ID) > 0 {
 			e.ID = []byte{}
 		}

@@ -65,3 +65,20 @@ func TestErasingKeepsANullID(t *testing.T) {
 	setACL := slices.Concat(wire.AppendString(nil, "/a"), list, wire.AppendInt(nil, -1))
 	require.Equal(t, setACL, EraseAuthIDs(wire.OpSetACL, setACL))
 }
+
+// A sidecar erases requests that no server has checked.
+func TestErasingSurvivesMalformedRequests(t *testing.T) {
+	for i := range operations {
+		row := &operations[i]
+		record := recordWithID(row, "app:secret")
+		multi := wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, row.code), record...))
+		for op, body := range map[wire.OpCode][]byte{row.code: record, wire.OpMulti: multi, -77: record, 1 << 20: record} {
+			for at := range body {
+				damaged := slices.Clone(body)
+				damaged[at] ^= 0xff
+				require.NotPanics(t, func() { EraseAuthIDs(op, body[:at]) })
+				require.NotPanics(t, func() { EraseAuthIDs(op, damaged) })
+			}
+		}
+	}
+}

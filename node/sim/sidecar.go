@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/sidecar/conntrack"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -50,7 +51,11 @@ func (m *ledgerMemory) Add(bytes int) (fits bool) {
 }
 
 func (c *client) ledgerOptions() conntrack.Options {
-	o := conntrack.Options{Memory: &ledgerMemory{}, PipelineWrites: c.w.params.sidecars.pipelineWrites}
+	o := conntrack.Options{
+		Memory:         &ledgerMemory{},
+		PipelineWrites: c.w.params.sidecars.pipelineWrites,
+		EraseAuthIDs:   tree.EraseAuthIDs,
+	}
 	if t, isTenant := c.user.(*tenant); isTenant {
 		o.Credentials = credentialsOf(t.team)
 	}

@@ -39,6 +39,21 @@ func TestWritesGetTheirReceiptsOrAreSentAgain(t *testing.T) {
 	require.Equal(t, write(3, "c"), c.Unsent())
 }
 
+func TestWriteWithAPasswordInItsACLGetsItsReceipt(t *testing.T) {
+	setACL := func(id string) []byte {
+		list := wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "auth", ID: id}})
+		return wire.AppendInt(list.Append(wire.AppendString(nil, "/a")), -1)
+	}
+	for _, storedID := range []string{"", "app:secret"} { // servers before 0.14.0 store the password
+		c := open(t)
+		c.send(request(1, wire.OpSetACL, setACL("app:secret")))
+		c.moveOn()
+		fingerprint := wire.AppendLong(nil, resume.Fingerprint(wire.OpSetACL, setACL(storedID)))
+		c.expect(ok(1, 101), reply(resume.XidReceipt, 101, wire.OK, fingerprint), caughtUp(110))
+		require.Empty(t, c.Unsent())
+	}
+}
+
 func TestReceiptOfAnotherWriteEndsTheConnection(t *testing.T) {
 	c := open(t)
 	c.send(write(1, "refused without a transaction"), write(2, "b"))

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/sidecar/resume"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -34,7 +35,7 @@ type connection struct {
 func open(t *testing.T) *connection {
 	t.Helper()
 	c := &connection{t: t, shared: limitedMemory{limit: 64 << 20}}
-	c.Ledger, _ = Open(wire.ConnectRequest{}, greeting(opened), Options{Memory: &c.shared}, 0)
+	c.Ledger, _ = Open(wire.ConnectRequest{}, greeting(opened), Options{Memory: &c.shared, EraseAuthIDs: tree.EraseAuthIDs}, 0)
 	require.NotNil(t, c.Ledger)
 	t.Cleanup(func() {
 		c.Close()

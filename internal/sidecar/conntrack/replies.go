@@ -125,13 +125,23 @@ func (l *Ledger) receipt(h wire.ReplyHeader, frame []byte) (forClient []byte, en
 	request := l.requests.oldest()
 	r := wire.NewReader(frame[replyHeadBytes:])
 	fingerprint := r.Long()
-	if request == nil || !r.OK() || fingerprint != resume.Fingerprint(opOf(request), request[requestHeadBytes:]) {
+	if request == nil || !r.OK() || !l.hasFingerprint(request, fingerprint) {
 		return nil, OutOfStep
 	}
 	h.Xid = xidOf(request)
 	frame = frame[resume.FingerprintBytes:] // the new head ends where the fingerprint did
 	h.Append(binary.BigEndian.AppendUint32(frame[:0], uint32(len(frame)-wire.FrameHeaderBytes)))
 	return l.reply(h, frame)
+}
+
+// hasFingerprint reports whether a receipt's fingerprint belongs to a request. Servers compute it from the transaction.
+// That lacks the text after "auth:" in an ACL, unless a server before 0.14.0 has accepted the write.
+func (l *Ledger) hasFingerprint(request []byte, fingerprint int64) bool {
+	op, body := opOf(request), request[requestHeadBytes:]
+	if fingerprint == resume.Fingerprint(op, body) {
+		return true
+	}
+	return fingerprint == resume.Fingerprint(op, l.options.EraseAuthIDs(op, body))
 }
 
 // event handles a watch event.

@@ -23,8 +23,9 @@ A znode that you may not read is named on standard error, and counts as neither 
 
 COMMAND gets the new data on standard input, and $ZABKEEPER_CHANGE (created, changed or
 deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment. If the data has changed
-again, it gets the newer data and version. If the znode has been deleted by then, it runs only
-for the deletion, which has no input. Put -- before COMMAND, so that it keeps its flags.`,
+again, it gets the newer data and version, and the changes in between get no run of their own.
+If the znode has been deleted by then, it runs only for the deletion, which has no input.
+Put -- before COMMAND, so that it keeps its flags.`,
 		flagRules: []flagcheck.Rule{flagcheck.RunsProgram()},
 		flags: func(f *pflag.FlagSet) {
 			recursiveFlag(f, "r", "also watch everything below the znode")
@@ -45,13 +46,16 @@ type change struct {
 	// read is the znode as it was read after the change. If Overwritten is set, it shows a later state. It is nil if
 	// the znode no longer existed.
 	read *value
+	// covered is set if the data that was read for an earlier change already included this change.
+	covered bool
 }
 
 // nodeState is the state of a node as the watcher has last reported it.
 type nodeState struct {
 	czxid, mzxid int64
 	version      int32
-	listed       bool // w.resync found this state, so events about it may still arrive
+	readMzxid    int64 // the mzxid of the newest data that was passed on with a change; it can be ahead of mzxid
+	listed       bool  // w.resync found this state, so events about it may still arrive
 }
 
 // watcher shows the changes of a node, or of everything below it.
@@ -63,8 +67,6 @@ type watcher struct {
 	denied    map[string]bool    // the nodes that the client could not read
 	report    func(change) error // prints a change, or runs the command for it
 	quiet     bool               // true while the initial state is read, unless --initial is given
-
-	runsCommand bool // w.report runs a command, so it may be slow
 }
 
 func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
@@ -79,7 +81,6 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	if command := in.args[1:]; len(command) > 0 {
 		w.report = func(c change) error { return sh.runCommandFor(ctx, command, c) }
-		w.runsCommand = true
 	}
 	logins := sh.logins
 	err := w.session(ctx)
@@ -179,7 +180,6 @@ func withWaiting(first client.Event, events <-chan client.Event) []client.Event 
 // showEvents shows changes in their order, but reads their nodes in parallel.
 func (w *watcher) showEvents(ctx context.Context, batch []client.Event) error {
 	values := readsFor(w.sh, batch)
-	values.refreshes = w.runsCommand
 	for _, e := range batch {
 		if err := w.event(ctx, e, values); err != nil {
 			return err
@@ -254,6 +254,10 @@ func (w *watcher) showWrite(e client.Event, now value) error {
 	}
 	if !gone {
 		c.read = &now
+	}
+	c.covered = e.Zxid <= state.readMzxid
+	if !gone && !c.covered {
+		state.readMzxid = now.stat.Mzxid
 	}
 	if gone || now.stat.Mzxid > e.Zxid {
 		c.Overwritten = true

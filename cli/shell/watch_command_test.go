@@ -19,10 +19,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
-func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
+func needShell(t *testing.T) {
+	t.Helper()
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip("needs sh; 'make test' runs this test on Linux")
 	}
+}
+
+func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
+	needShell(t)
 	command := []string{"sh", "-c", `echo "$ZABKEEPER_CHANGE $ZABKEEPER_VERSION $(cat)"`}
 	for name, test := range map[string]struct {
 		now  value
@@ -44,33 +49,33 @@ func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
 	}
 }
 
-// After a burst of changes, a slow command must not work through the backlog with outdated data.
-func TestSlowCommandGetsFreshData(t *testing.T) {
-	servers := embedded.StartCluster(t, 1)
-	zk, err := client.Dial(t.Context(), client.Options{Servers: servers.Addresses()})
-	require.NoError(t, err)
-	defer zk.Close(t.Context())
-	put := func(data string) client.Event {
-		stat, err := zk.Put(t.Context(), "/a", []byte(data), client.CreateOptions{})
-		require.NoError(t, err)
-		return client.Event{Type: client.EventDataChanged, Path: "/a", Zxid: stat.Mzxid}
-	}
-	burst := []client.Event{put("first"), put("second")}
-
-	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: io.Discard, Stderr: io.Discard}})
-	sh.client = zk
-	w := &watcher{sh: sh, nodes: map[string]nodeState{}, runsCommand: true}
-	var inputs []string
+// A slow command must not spend minutes on a burst, while later changes wait.
+func TestCommandSkipsTheMiddleOfABurst(t *testing.T) {
+	needShell(t)
+	var out strings.Builder
+	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: io.Discard}})
+	w := &watcher{sh: sh, nodes: map[string]nodeState{}}
+	reported := 0
 	w.report = func(c change) error {
-		inputs = append(inputs, string(c.read.data))
-		if len(inputs) == 1 {
-			put("third")
-			time.Sleep(valueAgeMax + time.Millisecond) // the command is slow
-		}
-		return nil
+		reported++
+		return sh.runCommandFor(t.Context(), []string{"sh", "-c", "echo $ZABKEEPER_VERSION"}, c)
 	}
-	require.NoError(t, w.showEvents(t.Context(), burst))
-	assert.Equal(t, []string{"second", "third"}, inputs)
+	// changes reports the changes from first to last, for which the watcher has read the given version.
+	changes := func(first, last int64, version int32) {
+		now := value{stat: client.Stat{Mzxid: int64(version), Version: version}}
+		for z := first; z <= last; z++ {
+			require.NoError(t, w.showWrite(client.Event{Type: client.EventDataChanged, Path: "/a", Zxid: z}, now))
+		}
+	}
+	changes(1, 40, 40)
+	require.Equal(t, "40\n40\n", out.String(), "it runs for the first change and the last")
+	require.Equal(t, 40, reported, "printed output has every change")
+
+	out.Reset()
+	changes(41, 50, 55)
+	changes(51, 60, 65)
+	changes(61, 70, 75)
+	require.Equal(t, "55\n65\n75\n", out.String(), "it also runs for a znode that never rests")
 }
 
 func TestWatchKeepsItsLogins(t *testing.T) {

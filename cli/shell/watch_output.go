@@ -57,6 +57,10 @@ func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) 
 	if c.Overwritten && c.read == nil {
 		return nil
 	}
+	// The command has had newer data. If it ran for each change of a burst, a slow command would fall ever further behind.
+	if c.Overwritten && c.covered {
+		return nil
+	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stdout, cmd.Stderr = console.Direct(sh.Stdout), sh.Stderr
 	cmd.Env = append(os.Environ(), "ZABKEEPER_CHANGE="+c.Change, "ZABKEEPER_PATH="+c.Path)

@@ -2,7 +2,6 @@ package shell
 
 import (
 	"context"
-	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
@@ -25,15 +24,7 @@ type readAhead struct {
 	values  map[string]value
 	// deleted has the nodes that need no read, because a later event of the same batch says that they are gone.
 	deleted map[string]bool
-
-	// refreshes is set if values are read again after valueAgeMax. readAt is when they were read last.
-	refreshes bool
-	readAt    time.Time
 }
-
-// valueAgeMax is how old a value may get while it waits for a slow command. A burst of changes keeps such a command
-// busy for a long time, and its runs must not all get the data from the time of the burst.
-const valueAgeMax = 500 * time.Millisecond
 
 // readsFor plans the reads for a batch of events.
 func readsFor(sh *shell, batch []client.Event) *readAhead {
@@ -56,9 +47,7 @@ func (r *readAhead) next(ctx context.Context, path string) value {
 	if r.deleted[path] {
 		return value{err: client.ErrNoNode}
 	}
-	_, isRead := r.values[path]
-	isOutdated := r.refreshes && time.Since(r.readAt) > valueAgeMax
-	if !isRead || isOutdated {
+	if _, isRead := r.values[path]; !isRead {
 		r.read(ctx)
 	}
 	return r.values[path]
@@ -89,5 +78,4 @@ func (r *readAhead) read(ctx context.Context) {
 	for i, path := range paths {
 		r.values[path] = values[i]
 	}
-	r.readAt = time.Now()
 }

@@ -115,7 +115,12 @@ func (w *watcher) compare(n *node, now value) error {
 	if deleted {
 		return nil
 	}
-	w.nodes[n.path] = nodeState{now.stat.Czxid, now.stat.Mzxid, now.stat.Version, true}
+	w.nodes[n.path] = nodeState{
+		czxid:   now.stat.Czxid,
+		mzxid:   now.stat.Mzxid,
+		version: now.stat.Version,
+		listed:  true,
+	}
 	c := change{Change: "changed", Path: n.path, Zxid: zxidText(now.stat.Mzxid), Version: &now.stat.Version}
 	c.Data, c.read = dataValue(now.data), &now
 	if !known || recreated {

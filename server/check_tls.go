@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -60,6 +61,27 @@ func (p *Plan) dryRunTLS(ctx context.Context) (mistakes, warnings config.Problem
 		return append(mistakes, problem), warnings
 	}
 	return mistakes, append(warnings, problem)
+}
+
+// reloadDryRunTimeout keeps slow DNS from delaying the result of a reload.
+const reloadDryRunTimeout = time.Second
+
+// handshakeWarnings describes the handshakes that fail in a dry run, as with another server's certificate. They do not
+// fail a reload, because a server can work although it fails the dry run.
+func (p *Plan) handshakeWarnings() (texts []string) {
+	if p.Table == nil { // the server has yet to join
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), reloadDryRunTimeout)
+	defer cancel()
+	mistakes, _ := p.dryRunTLS(ctx)
+	if ctx.Err() != nil { // a timeout says nothing about the files
+		return nil
+	}
+	for _, mistake := range mistakes {
+		texts = append(texts, mistake.String())
+	}
+	return texts
 }
 
 // withUnusableAuthorities adds a warning for each unusable CA certificate in certs. It adds no warning twice, although

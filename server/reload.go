@@ -184,10 +184,12 @@ func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *re
 	}
 }
 
-// tryKeys fails the reload if a certificate, secret or keytab would prevent the next start.
+// tryKeys fails the reload if a certificate, secret or keytab would prevent the next start. It warns of a certificate
+// with which handshakes fail.
 func (r *reloader) tryKeys(next *Plan, result *reload.Result, left *backlog) {
 	err := next.openKeys()
 	if err == nil {
+		result.Warnings = append(result.Warnings, next.handshakeWarnings()...)
 		return
 	}
 	r.log.Error().Err(err).Msg(unusableKeys)

@@ -6,11 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/settings/reload"
 )
 
@@ -106,6 +108,24 @@ func TestReloadFailsOnAnUnusableCertificate(t *testing.T) {
 	require.Contains(t, result.Reason, "TLS for clients")
 	require.Equal(t, []string{"sasl.users"}, result.Applied)
 	require.True(t, r.state().Mistake)
+}
+
+func TestReloadWarnsOfAnotherServersCertificate(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{
+		{File: "server-1.pem", Name: "1", Hosts: []string{"127.0.0.1"}},
+		{File: "server-2.pem", Name: "2", Hosts: []string{"127.0.0.2"}},
+	}))
+	table := filepath.Join(dir, "nodes.txt")
+	require.NoError(t, os.WriteFile(table, []byte("1 127.0.0.1 3888 2888 2181\n2 127.0.0.2 3888 2888 2181\n"), 0o600))
+	_, r := startedWith(t, Flags{ID: 1, Nodes: table, TLS: dir, Data: t.TempDir()})
+	require.Empty(t, r.reload().Warnings)
+
+	require.NoError(t, os.Rename(filepath.Join(dir, "server-2.pem"), filepath.Join(dir, "server-1.pem")))
+	result := r.reload()
+	require.Equal(t, reload.OK, result.Outcome)
+	require.Len(t, result.Warnings, 1)
+	require.Contains(t, result.Warnings[0], "TLS between servers")
 }
 
 func TestReloadOfAZooCfg(t *testing.T) {

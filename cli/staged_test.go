@@ -110,3 +110,22 @@ func TestCheckOfAStagedZooCfg(t *testing.T) {
 		require.NoError(t, os.Remove(file))
 	}
 }
+
+func TestOneMisnamedStagedFileAmongRightOnes(t *testing.T) {
+	s := newStagedSite(t)
+	for _, folder := range []string{s.installed, s.staged} {
+		s.write(folder, "server.toml", "include = 'users.toml'")
+		s.write(folder, "notes.txt", "no setting names this file")
+	}
+	s.write(s.installed, "users.toml", "")
+	s.write(s.staged, ".server.toml.swp", "")
+	check := func() string {
+		settings := filepath.Join(s.installed, "server.toml")
+		status, _, stderr := run("", "config", "check", "--text-only", "--config", settings, "--staged", s.staged)
+		require.Zero(t, status, stderr)
+		return stderr
+	}
+	require.NotContains(t, check(), "do not use")
+	s.write(s.staged, "user.toml", "typo")
+	require.Contains(t, check(), "user.toml: the settings do not use")
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/serve/internal/jvm"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
@@ -106,12 +107,28 @@ func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, st
 			problems[i].File = f.Staged.Path(problems[i].File) // the file that the user must edit
 		}
 	}
-	if folder := f.Staged.Unused(); folder != "" && err == nil {
-		found.warnings = append(found.warnings, config.Problem{
+	if err == nil {
+		found.warnings = append(found.warnings, misnamedFiles(f.Staged)...)
+	}
+	return found, err
+}
+
+// misnamedFiles warns of staged files that the check has not read. The folder may be nil.
+func misnamedFiles(staged *staging.Folder) config.Problems {
+	if folder := staged.Unused(); folder != "" {
+		return config.Problems{{
 			File: folder,
 			What: "the check has read no file of this folder",
 			Fix:  "give the new files the names that they will have once they are installed",
+		}}
+	}
+	var warnings config.Problems
+	for _, file := range staged.Strays() {
+		warnings = append(warnings, config.Problem{
+			File: file,
+			What: "the settings do not use this new file",
+			Fix:  "if they should, correct its name",
 		})
 	}
-	return found, err
+	return warnings
 }

@@ -9,7 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"sync/atomic"
+	"strings"
+	"sync"
 )
 
 // Folder has the files that are about to be installed.
@@ -17,7 +18,8 @@ type Folder struct {
 	staged, installed string // absolute
 	target            string // the installed folder, with symbolic links resolved
 
-	used atomic.Bool // Path has returned a staged file
+	mu   sync.Mutex
+	used map[string]bool // the staged files that Path has returned
 }
 
 // New returns a Folder for the files in the staged folder, which would replace the files of the same names in the
@@ -33,7 +35,7 @@ func New(staged, installed string) (*Folder, error) {
 	if len(entries) == 0 {
 		return nil, fmt.Errorf("%s is empty; put the new files there", staged)
 	}
-	f := new(Folder)
+	f := &Folder{used: map[string]bool{}}
 	if f.staged, err = filepath.Abs(staged); err != nil {
 		return nil, err
 	}
@@ -70,7 +72,9 @@ func (f *Folder) Path(path string) string {
 		if _, err := os.Lstat(staged); errors.Is(err, fs.ErrNotExist) {
 			return filepath.Join(f.installed, name)
 		}
-		f.used.Store(true)
+		f.mu.Lock()
+		f.used[staged] = true
+		f.mu.Unlock()
 		return staged
 	}
 	return path
@@ -78,8 +82,54 @@ func (f *Folder) Path(path string) string {
 
 // Unused returns the staged folder if Path has not returned any of its files so far, and otherwise "".
 func (f *Folder) Unused() string {
-	if f == nil || f.used.Load() {
+	if f == nil {
+		return ""
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.used) > 0 {
 		return ""
 	}
 	return f.staged
+}
+
+// entriesMax limits how many files and folders Strays looks at.
+const entriesMax = 1000
+
+// Strays returns the staged files that Path has not returned so far, and that replace no installed file.
+// They are probably misnamed. Hidden files and unreadable folders do not count.
+func (f *Folder) Strays() (paths []string) {
+	if f == nil {
+		return nil
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	entries := 0
+	_ = fs.WalkDir(os.DirFS(f.staged), ".", func(name string, entry fs.DirEntry, _ error) error {
+		entries++
+		switch {
+		case entries > entriesMax:
+			return fs.SkipAll
+		case name == ".":
+		case strings.HasPrefix(entry.Name(), "."):
+			if entry.IsDir() {
+				return fs.SkipDir
+			}
+		case f.isStray(name):
+			paths = append(paths, filepath.Join(f.staged, name))
+		}
+		return nil
+	})
+	return paths
+}
+
+// isStray reports whether Strays returns this entry of the staged folder. mu is held.
+func (f *Folder) isStray(name string) bool {
+	staged := filepath.Join(f.staged, name)
+	info, err := os.Stat(staged)
+	if err != nil || info.IsDir() || f.used[staged] {
+		return false
+	}
+	_, err = os.Lstat(filepath.Join(f.installed, name))
+	return errors.Is(err, fs.ErrNotExist)
 }

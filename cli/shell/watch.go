@@ -22,8 +22,8 @@ as with ZooKeeper, only each znode's last change is printed, with the number of 
 A znode that you may not read is named on standard error, and counts as neither empty nor deleted.
 
 COMMAND gets the new data on standard input, and $ZABKEEPER_CHANGE (created, changed or
-deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment. If the data has changed
-again, it gets the newer data and version, and the changes in between get no run of their own.
+deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment. If the data changes again
+before it is read, it gets the newer data and version, and several changes can share one run.
 If the znode has been deleted by then, it runs only for the deletion, which has no input.
 Put -- before COMMAND, so that it keeps its flags.`,
 		flagRules: []flagcheck.Rule{flagcheck.RunsProgram()},
@@ -46,7 +46,7 @@ type change struct {
 	// read is the znode as it was read after the change. If Overwritten is set, it shows a later state. It is nil if
 	// the znode no longer existed.
 	read *value
-	// covered is set if the data that was read for an earlier change already included this change.
+	// covered is set if the data was overwritten, and another change of the znode passes on the newer data.
 	covered bool
 }
 
@@ -217,14 +217,14 @@ func (w *watcher) event(ctx context.Context, e client.Event, values *readAhead) 
 		if !known && !created && !stillExists && !w.isHidden(e.Path) {
 			return nil
 		}
-		return w.showWrite(e, now)
+		return w.showWrite(e, now, values)
 	default: // events about children; with -r each child has its own events
 		return nil
 	}
 }
 
 // showWrite shows that a node was created or its data changed.
-func (w *watcher) showWrite(e client.Event, now value) error {
+func (w *watcher) showWrite(e client.Event, now value, values *readAhead) error {
 	created := e.Type == client.EventCreated
 	gone, denied := errors.Is(now.err, client.ErrNoNode), errors.Is(now.err, client.ErrNoAuth)
 	if now.err != nil && !gone && !denied {
@@ -255,15 +255,16 @@ func (w *watcher) showWrite(e client.Event, now value) error {
 	if !gone {
 		c.read = &now
 	}
-	c.covered = e.Zxid <= state.readMzxid
-	if !gone && !c.covered {
-		state.readMzxid = now.stat.Mzxid
-	}
 	if gone || now.stat.Mzxid > e.Zxid {
 		c.Overwritten = true
+		alreadyPassedOn := e.Zxid <= state.readMzxid
+		c.covered = !created && (alreadyPassedOn || values.changesAgain(e.Path))
 	} else {
 		state.version = now.stat.Version
 		c.Version, c.Data = &now.stat.Version, dataValue(now.data)
+	}
+	if !gone && !c.covered {
+		state.readMzxid = now.stat.Mzxid
 	}
 	w.nodes[e.Path] = state
 	return w.show(c)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -50,7 +51,7 @@ func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
 }
 
 // A slow command must not spend minutes on a burst, while later changes wait.
-func TestCommandSkipsTheMiddleOfABurst(t *testing.T) {
+func TestCommandRunsOnceForABurst(t *testing.T) {
 	needShell(t)
 	var out strings.Builder
 	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: io.Discard}})
@@ -60,20 +61,25 @@ func TestCommandSkipsTheMiddleOfABurst(t *testing.T) {
 		reported++
 		return sh.runCommandFor(t.Context(), []string{"sh", "-c", "echo $ZABKEEPER_VERSION"}, c)
 	}
-	// changes reports the changes from first to last, for which the watcher has read the given version.
+	// changes reports a batch with the changes from first to last, for which the watcher has read the given version.
 	changes := func(first, last int64, version int32) {
 		now := value{stat: client.Stat{Mzxid: int64(version), Version: version}}
+		values := &readAhead{
+			planned: slices.Repeat([]string{"/a"}, int(last-first+1)),
+			values:  map[string]value{"/a": now},
+		}
 		for z := first; z <= last; z++ {
-			require.NoError(t, w.showWrite(client.Event{Type: client.EventDataChanged, Path: "/a", Zxid: z}, now))
+			require.NoError(t, w.event(t.Context(), client.Event{Type: client.EventDataChanged, Path: "/a", Zxid: z}, values))
 		}
 	}
 	changes(1, 40, 40)
-	require.Equal(t, "40\n40\n", out.String(), "it runs for the first change and the last")
+	require.Equal(t, "40\n", out.String())
 	require.Equal(t, 40, reported, "printed output has every change")
 
 	out.Reset()
 	changes(41, 50, 55)
-	changes(51, 60, 65)
+	changes(51, 54, 56) // the last run had these
+	changes(55, 60, 65)
 	changes(61, 70, 75)
 	require.Equal(t, "55\n65\n75\n", out.String(), "it also runs for a znode that never rests")
 }

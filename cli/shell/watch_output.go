@@ -57,8 +57,8 @@ func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) 
 	if c.Overwritten && c.read == nil {
 		return nil
 	}
-	// The command has had newer data. If it ran for each change of a burst, a slow command would fall ever further behind.
-	if c.Overwritten && c.covered {
+	// If a slow command ran for each change of a burst, it would fall ever further behind.
+	if c.covered {
 		return nil
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)

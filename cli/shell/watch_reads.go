@@ -2,6 +2,7 @@ package shell
 
 import (
 	"context"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
@@ -52,6 +53,9 @@ func (r *readAhead) next(ctx context.Context, path string) value {
 	}
 	return r.values[path]
 }
+
+// changesAgain reports whether a later event of the batch creates or changes the node.
+func (r *readAhead) changesAgain(path string) bool { return slices.Contains(r.planned, path) }
 
 // read replaces r.values with the values of the next planned nodes. It reads each node once, so that a later change
 // never gets an earlier value.

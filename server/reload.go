@@ -189,7 +189,10 @@ func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *re
 func (r *reloader) tryKeys(next *Plan, result *reload.Result, left *backlog) {
 	err := next.openKeys()
 	if err == nil {
-		result.Warnings = append(result.Warnings, next.handshakeWarnings()...)
+		for _, warning := range next.handshakeWarnings() {
+			r.log.Warn().Msg(warning)
+			result.Warnings = append(result.Warnings, warning)
+		}
 		return
 	}
 	r.log.Error().Err(err).Msg(unusableKeys)

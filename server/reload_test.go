@@ -119,6 +119,8 @@ func TestReloadWarnsOfAnotherServersCertificate(t *testing.T) {
 	table := filepath.Join(dir, "nodes.txt")
 	require.NoError(t, os.WriteFile(table, []byte("1 127.0.0.1 3888 2888 2181\n2 127.0.0.2 3888 2888 2181\n"), 0o600))
 	_, r := startedWith(t, Flags{ID: 1, Nodes: table, TLS: dir, Data: t.TempDir()})
+	var log strings.Builder
+	r.log = zerolog.New(&log)
 	require.Empty(t, r.reload().Warnings)
 
 	require.NoError(t, os.Rename(filepath.Join(dir, "server-2.pem"), filepath.Join(dir, "server-1.pem")))
@@ -126,6 +128,7 @@ func TestReloadWarnsOfAnotherServersCertificate(t *testing.T) {
 	require.Equal(t, reload.OK, result.Outcome)
 	require.Len(t, result.Warnings, 1)
 	require.Contains(t, result.Warnings[0], "TLS between servers")
+	require.Contains(t, log.String(), "TLS between servers", "a plain SIGHUP has only the log")
 }
 
 func TestReloadOfAZooCfg(t *testing.T) {

@@ -20,6 +20,9 @@ func checkIsServer(pid int) error {
 		return nil //nolint:nilerr // if the process does not exist, the signal fails
 	}
 	args := strings.Split(string(line), "\x00")
+	if end := slices.Index(args, "--"); end > 0 {
+		args = args[:end] // the rest is a command that 'lock', 'elect' or 'watch' runs
+	}
 	// Look at the executable too, because the server may have been started through a link that is named like one of
 	// ZooKeeper's scripts.
 	program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))

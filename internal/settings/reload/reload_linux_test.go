@@ -89,6 +89,7 @@ func TestOtherProgramSurvives(t *testing.T) {
 		"/opt/zabkeeper/mkdocs serve":       noServer,
 		"docker container run zabkeeper":    noServer,
 		"bash zkServer.sh start-foreground": noServer,
+		"zabkeeper lock /l -- app serve":    noServer,
 		"sudo zabkeeper serve":              noServer,
 		"zabkeeper serve --ephemeral":       "no settings to reload",
 	} {

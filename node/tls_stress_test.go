@@ -26,6 +26,7 @@ func newEncryptedCluster(t *testing.T, size int) (*cluster, *certificates.Manage
 		o.FS, o.DataDir = vfs.NewMemory(), "/data"
 		o.HandshakeTimeout = patientMs * time.Millisecond
 		o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"}
+		o.handshakeBytes = 120 << 20 // 64 places for long handshakes
 		o.DialPeer = certs.Dial
 		o.PeerListener = func(l net.Listener) net.Listener { return certs.Listener(l, false) }
 	})

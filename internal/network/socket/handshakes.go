@@ -40,12 +40,10 @@ const (
 
 	// longPatience is how long a handshake waits for a free long slot before it takes another one's. longGrace alone is
 	// too short for a distant client whose chain takes another round trip (design note "Stalled handshakes give way").
-	longPatience = 2 * time.Second
-
-	longSlotsMax = 64
+	longPatience = time.Second
 
 	// assumedMemoryBytes is for systems that do not tell how much memory they have. It is enough for 10,000 handshakes.
-	assumedMemoryBytes = 1 << 30
+	assumedMemoryBytes = 1536 << 20
 )
 
 // NewHandshakes returns a limit that lets n new handshakes, and n handshakes in progress, compute at the same time.
@@ -53,7 +51,7 @@ const (
 // the machine's memory is unknown.
 func NewHandshakes(n int, memoryBytes int64) *Handshakes {
 	memoryBytes = cmp.Or(memoryBytes, assumedMemoryBytes)
-	long := min(max(memoryBytes/3/longMemory, 1), longSlotsMax)
+	long := max(memoryBytes/3/longMemory, 1)
 	all := max((memoryBytes-long*longMemory)/shortMemory, long+1)
 	return &Handshakes{
 		fresh:      make(chan struct{}, n),

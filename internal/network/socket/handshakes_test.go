@@ -143,7 +143,7 @@ func receiveChain(ctx context.Context, limit *Handshakes, roundTrip time.Duratio
 }
 
 func TestDistantClientsWithLongChainsAllConnect(t *testing.T) {
-	for _, memoryBytes := range []int64{32 << 20, 1 << 30} {
+	for _, memoryBytes := range []int64{32 << 20, 128 << 20} {
 		synctest.Test(t, func(t *testing.T) {
 			limit := NewHandshakes(1, memoryBytes)
 			var clients sync.WaitGroup
@@ -180,7 +180,7 @@ func TestSlowHandshakeStaysWhileThereIsRoom(t *testing.T) {
 		limit := NewHandshakes(1, 1<<30)
 		slow := startSender(t, limit, 2*shortBytes)
 		time.Sleep(time.Minute)
-		for range 10 {
+		for range 200 {
 			require.True(t, startSender(t, limit, 2*shortBytes).wasRead())
 		}
 		require.Empty(t, slow.failed)
@@ -188,8 +188,8 @@ func TestSlowHandshakeStaysWhileThereIsRoom(t *testing.T) {
 		require.NoError(t, slow.client.Close())
 		<-slow.failed
 		synctest.Wait()
-		require.Len(t, limit.all.taken, 10)
-		require.Len(t, limit.long.taken, 10)
+		require.Len(t, limit.all.taken, 200)
+		require.Len(t, limit.long.taken, 200)
 	})
 }
 

@@ -10,8 +10,8 @@ import (
 var errDisplaced = errors.New("the client stalled while too many handshakes were unfinished, so the server gave its place to another one")
 
 // slots limits how many unfinished handshakes hold memory. If all slots are taken, a new handshake waits until a slot
-// is freed, or takes the slot of a handshake whose client has stalled. So clients that never finish cannot lock others
-// out.
+// is freed, or takes the slot of a handshake whose client has stalled. So clients that never finish cannot keep their
+// slots from others.
 type slots struct {
 	taken chan struct{}
 	// offered passes the slots of stalled handshakes to waiting ones, in the order in which the handshakes stalled.

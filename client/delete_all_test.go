@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -138,6 +139,25 @@ func TestDeleteAllSparesANewTreeAfterALostAnswer(t *testing.T) {
 			})
 			require.ErrorIs(w, err, want)
 			require.NoError(w, w.client.Delete(w.Context(), "/a", 0), "the new one still exists")
+		})
+	}
+}
+
+func TestDeleteAllDeletesMoreDataThanOneTransactionMay(t *testing.T) {
+	longtests.Mark(t)
+	value := string(make([]byte, 1_000_000))
+	for name, everyone := range map[string]client.Perms{"readable": wire.PermAll, "unreadable": wire.PermAdmin} {
+		t.Run(name, func(t *testing.T) {
+			withACLs(t, func(w *fixture) {
+				w.create("/leak", "")
+				for i := range 300 {
+					w.create(fmt.Sprint("/leak/", i), value)
+					w.protect(fmt.Sprint("/leak/", i), everyone)
+				}
+				done, err := w.client.DeleteAll(w.Context(), "/leak", 0)
+				require.NoError(w, err)
+				require.Equal(w, client.Deleted{Nodes: 301}, done)
+			})
 		})
 	}
 }

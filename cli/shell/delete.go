@@ -16,7 +16,8 @@ import (
 func deleteAllCommand() *command {
 	return &command{name: "deleteall", args: "PATH", short: "Delete a znode and everything below it",
 		minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteAll,
-		long:      "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes.",
+		long: "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes. Data counts too: " +
+			"5 KiB count as one more znode, so one transaction deletes at most about 250 MB.",
 		flagRules: []flagcheck.Rule{flagcheck.Zero("limit", "the whole subtree is deleted")},
 		flags: func(f *pflag.FlagSet) {
 			f.IntP("batch", "b", 0, "delete this many znodes per transaction")

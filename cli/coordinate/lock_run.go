@@ -85,6 +85,7 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			// with any status. The script's background programs ignore INT, so they may still be running.
 			terminated := len(forwarded) > 0 || killed || j.WasInterrupted()
 			if terminated && j.Running() {
+				j.TerminateOnce()
 				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
 			}
 			status, err := commandStatus(err)
@@ -98,6 +99,7 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 		case s := <-j.Events():
 			j.Handle(s)
 		case <-held.Lost():
+			j.Signal(syscall.SIGTERM)
 			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
 				result := <-done
 				// If a forwarded signal has killed the command, 'zabkeeper elect' exits. If the command caught the
@@ -130,10 +132,9 @@ func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *jo
 	return cmd, j, err
 }
 
-// end sends TERM to all processes of the job, and KILL after --grace or shortly before another holder can start, whichever comes
-// first. It reports whether they have ended.
+// end waits for a job that has just been told to stop. It sends KILL after --grace or shortly before another holder can start,
+// whichever comes first. It reports whether all processes of the job have ended.
 func (l *lockedCommand) end(j *job.Job, held *recipes.Held, timeout time.Duration, why string) (ended bool) {
-	j.Signal(syscall.SIGTERM)
 	if isStillExclusive(held) {
 		sessionholder.Resume(j)
 	}

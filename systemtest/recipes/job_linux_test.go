@@ -70,6 +70,46 @@ func TestLockEndsTheWholeJob(t *testing.T) {
 	}
 }
 
+// countsTERM is a program that appends a line to the file $1.got for each TERM, and runs until it is killed.
+const countsTERM = `trap 'echo 1 >>$1.got' TERM; echo $$ >$1; while :; do sleep 0.05; done`
+
+// TestOneStopSendsOneTERM: a start script exits after a forwarded TERM, and leaves a program that has had it, and one that has not.
+func TestOneStopSendsOneTERM(t *testing.T) {
+	t.Parallel()
+	c := processes.New(t, 1)
+	const script = `trap 'stopped=1' TERM
+		sh count.sh early &
+		until [ "$stopped" ] && [ -s early.got ]; do sleep 0.05; done
+		sh count.sh late &
+		until [ -s late ]; do sleep 0.05; done
+		exit 7`
+	for command, onTerminal := range map[string]bool{"elect": false, "lock": true} {
+		t.Run(command, func(t *testing.T) {
+			t.Parallel()
+			cmd := exec.Command(processes.Binary, command, "--server", c.Addresses()[0], "--grace", "3s", "--session-timeout", "40s",
+				"/"+command, "sh", "-c", script)
+			cmd.Dir = t.TempDir()
+			cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+			if onTerminal {
+				cmd.Stdin = openTerminal(t)
+			}
+			require.NoError(t, os.WriteFile(filepath.Join(cmd.Dir, "count.sh"), []byte(countsTERM), 0o600))
+			require.NoError(t, cmd.Start())
+			defer cmd.Process.Kill()
+			awaitNumber(t, filepath.Join(cmd.Dir, "early"))
+			require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
+			_ = cmd.Wait()
+			require.Equal(t, 7, cmd.ProcessState.ExitCode())
+			for _, name := range []string{"early", "late"} {
+				require.False(t, runs(awaitNumber(t, filepath.Join(cmd.Dir, name))), name)
+				got, err := os.ReadFile(filepath.Join(cmd.Dir, name+".got"))
+				require.NoError(t, err)
+				require.Equal(t, "1\n", string(got), name)
+			}
+		})
+	}
+}
+
 // TestInterruptedScriptLeavesNoProgram: a script's background programs ignore INT, and its trap makes it exit by itself.
 func TestInterruptedScriptLeavesNoProgram(t *testing.T) {
 	t.Parallel()

@@ -3,6 +3,7 @@
 package job
 
 import (
+	"maps"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -21,6 +22,10 @@ type Job struct {
 	startTimes map[int]uint64 // start times of the job's processes as last listed, by PID; they guard against reused PIDs
 	watchdog   *shellhelper.Shell
 	witness    shellhelper.Witness // only on a terminal
+
+	// terminated has the start times of the processes to which Signal has sent TERM, by PID. It is nil before the first
+	// TERM, and empty if the processes cannot be listed.
+	terminated map[int]uint64
 
 	// group and session are the process group and the session that this process was in when the command started. This
 	// process may have left them since.
@@ -63,6 +68,9 @@ func (j *Job) Events() <-chan os.Signal { return j.events }
 func (j *Job) Signal(s syscall.Signal) {
 	// List the processes before signaling them: once a parent has ended, its children are hard to find.
 	pids, listed := j.processes()
+	if s == syscall.SIGTERM {
+		j.terminated = maps.Clone(j.startTimes)
+	}
 	if !j.o.OnTerminal {
 		_ = syscall.Kill(-j.command.Pid, s) // this fails if the processes have already ended
 	} else if !listed {
@@ -73,6 +81,23 @@ func (j *Job) Signal(s syscall.Signal) {
 			_ = syscall.Kill(pid, s)
 		}
 	}
+}
+
+// TerminateOnce sends TERM to the processes of the job that have not had it from Signal, such as those that have started
+// since. Many programs abort their shutdown at a second TERM. Only Linux can tell the processes apart; on other systems,
+// an earlier TERM counts for the whole job.
+func (j *Job) TerminateOnce() {
+	if j.terminated == nil {
+		j.Signal(syscall.SIGTERM)
+		return
+	}
+	pids, _ := j.processes()
+	for _, pid := range pids {
+		if since, had := j.terminated[pid]; !had || since != j.startTimes[pid] {
+			_ = syscall.Kill(pid, syscall.SIGTERM) // this fails if the process has already ended
+		}
+	}
+	j.terminated = maps.Clone(j.startTimes)
 }
 
 // Running reports whether any process of the job runs.

@@ -15,6 +15,8 @@ import (
 type Job struct {
 	object windows.Handle
 	group  uint32 // the command's process group; 0 on a terminal
+
+	terminated bool // Signal has sent TERM
 }
 
 // Start starts cmd. The caller must wait for cmd, and close the Job.
@@ -73,11 +75,19 @@ func (j *Job) adopt(cmd *exec.Cmd) error {
 // Signal ends all processes of the job if s is KILL. For any other signal it sends Ctrl-Break, unless the job is on a
 // terminal.
 func (j *Job) Signal(s syscall.Signal) {
+	j.terminated = j.terminated || s == syscall.SIGTERM
 	switch {
 	case s == syscall.SIGKILL:
 		_ = windows.TerminateJobObject(j.object, 128+uint32(s)) // this fails if they have already ended
 	case j.group != 0:
 		_ = windows.GenerateConsoleCtrlEvent(windows.CTRL_BREAK_EVENT, j.group)
+	}
+}
+
+// TerminateOnce sends TERM to the job, unless Signal has done that. Many programs abort their shutdown at a second one.
+func (j *Job) TerminateOnce() {
+	if !j.terminated {
+		j.Signal(syscall.SIGTERM)
 	}
 }
 

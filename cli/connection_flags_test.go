@@ -28,13 +28,15 @@ var connectingCommands = map[string]string{
 	"node invite": "", "node list": "", "node format": "", "node remove": "2", "read": "/", "set": "/a x", "stat": "/", "status": "", "top": "--once",
 	"top end": "0x1", "top owner": "/", "top release": "10.0.0.1", "top slow": "10.0.0.1", "tree": "", "watch": "/", "word": "dump",
 	"multi": "", "put": "/a x", "append": "/a x", "trace": "",
+	"getAcl": "/", "setAcl": "/a world:anyone:cdrwa", "setquota": "-n 1 /a", "listquota": "/a", "delquota": "/a", "whoami": "",
+	"elect-leader": "",
 }
 
 var (
 	// needingAnEnsemble are the commands that do not get far enough with a single server.
 	needingAnEnsemble = []string{"backup create", "follow", "lead", "migrate", "node replace"}
 	// askingWithWords send only four-letter words here, which need no login.
-	askingWithWords = []string{"balance", "node add", "node format", "node list", "node remove", "status", "word"}
+	askingWithWords = []string{"balance", "elect-leader", "node add", "node format", "node list", "node remove", "status", "word"}
 	// refusingTheLogin need admin rights for a word, which cannot carry a login. They must say so.
 	refusingTheLogin = []string{"fault"}
 )

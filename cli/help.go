@@ -20,6 +20,18 @@ To get started:
   zabkeeper cli                     Type commands at a prompt
 `
 
+// putUsageFirst makes the help of every command begin with its usual form and its examples. Cobra's own template begins
+// with the description, and so with the caveats. The root and the help topics have no usual form, and keep that order.
+func putUsageFirst(root *cobra.Command) {
+	const (
+		description = "{{or .Long .Short | trimTrailingWhitespaces}}"
+		examples    = "{{.Example}}{{end}}"
+	)
+	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), examples, examples+"{{if .HasParent}}\n\n"+description+"{{end}}", 1))
+	root.SetHelpTemplate("{{if .IsAdditionalHelpTopicCommand}}" + description + "\n\n" +
+		"{{else}}{{if not .HasParent}}" + description + "\n\n{{end}}{{.UsageString}}{{end}}")
+}
+
 // fitHelp makes the help of all commands fit a terminal's usual width.
 func fitHelp(root *cobra.Command) {
 	printHelp := root.HelpFunc()
@@ -39,8 +51,9 @@ func fitHelp(root *cobra.Command) {
 // newHelpCommand replaces cobra's help command, which prints the whole help when it is asked about an unknown command.
 func newHelpCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:   "help [COMMAND]",
-		Short: "Explain a command",
+		Use:     "help [COMMAND]",
+		Short:   "Explain a command",
+		Example: "  zabkeeper help create",
 		RunE: func(c *cobra.Command, args []string) error {
 			topic, rest, err := c.Root().Find(args)
 			if err != nil {

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
@@ -56,4 +57,17 @@ func TestHelpEndsWithTheFirstCommands(t *testing.T) {
 			require.Contains(t, screen, "zabkeeper "+command+" ")
 		}
 	}
+}
+
+func TestHelpBeginsWithTheUsualFormAndAnExample(t *testing.T) {
+	var check func(parent *cobra.Command)
+	check = func(parent *cobra.Command) {
+		for _, c := range documented(parent) {
+			_, text, _ := run("", append([]string{"help"}, strings.Fields(c.CommandPath())[1:]...)...)
+			assert.Regexp(t, `^Usage:\n(.+\n)+\n(Aliases:\n.+\n\n)?Examples:\n`, text, c.CommandPath())
+			assert.Contains(t, c.Example, c.CommandPath())
+			check(c)
+		}
+	}
+	check(newRootCommand(&cluster.Environment{Cluster: &cluster.Flags{}}))
 }

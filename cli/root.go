@@ -26,6 +26,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )
 
+const operateGroup = "Operate a cluster:"
+
 // groups has the commands in the order of the help text.
 var groups = []struct {
 	title    string
@@ -33,7 +35,7 @@ var groups = []struct {
 }{
 	{"Read and change the tree:", shell.Commands},
 	{"Coordinate programs:", coordinate.Commands},
-	{"Operate a cluster:", operate.Commands},
+	{operateGroup, operate.Commands},
 	{"Move from ZooKeeper:", migrate.Commands},
 	{"Run servers:", serve.Commands},
 	{"Measure and test:", measure.Commands},
@@ -160,9 +162,13 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 		root.AddGroup(&cobra.Group{ID: g.title, Title: g.title})
 		for _, c := range g.commands(env) {
 			c.GroupID = g.title
+			if c.Name() == "elect-leader" { // the only command of the shell's that is not about the tree
+				c.GroupID = operateGroup
+			}
 			root.AddCommand(c)
 		}
 	}
+	putUsageFirst(root)
 	fitHelp(root)
 	root.SetHelpCommand(newHelpCommand())
 	root.AddCommand(newManualCommand(env), newVersionCommand(env),

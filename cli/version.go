@@ -13,9 +13,10 @@ import (
 func newVersionCommand(env *cluster.Environment) *cobra.Command {
 	var output console.Format
 	c := &cobra.Command{
-		Use:   "version",
-		Short: "Print the version",
-		Args:  cobra.NoArgs,
+		Use:     "version",
+		Short:   "Print the version",
+		Example: "  zabkeeper version",
+		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if output != console.Text {
 				return output.Write(env.Stdout, map[string]string{

@@ -8,7 +8,8 @@ import "context"
 //
 // A renewed session has lost what the old one held: its ephemeral znodes, and with them its locks and claims, and the
 // watches of GetW, ExistsW and ChildrenW. Each recipe either reports the loss to its caller, or restores its znodes and
-// watches. Logins and the watches of AddWatch stay. The client ends only by Close, or if a server refuses its login.
+// watches. The exception is a member of a Group, which must call Join again. Logins and the watches of AddWatch stay. The
+// client ends only by Close, or if a server refuses its login.
 //
 // Package environment fills o from the variables that zabkeeper's commands read.
 func DialService(ctx context.Context, o Options) (*Client, error) {

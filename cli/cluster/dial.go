@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/starting"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
@@ -37,6 +38,9 @@ type Cluster struct {
 	Dialer client.Dialer
 	// Patient makes Dial keep trying until its context ends, even if every server refuses connections.
 	Patient bool
+	// AwaitsStart makes Dial keep trying while all servers refuse connections, or have names that are not in DNS. Unlike
+	// Patient, it does not wait after a failure of TLS.
+	AwaitsStart bool
 	// Outages, if it is set, receives a message when a session from DialOperator has lost its server and cannot
 	// reconnect.
 	Outages io.Writer
@@ -105,8 +109,12 @@ type UnreachableError struct {
 	servers []string
 	reasons map[string]string // by server
 	// ownIsDown is set if the user has named no server, and this machine refuses the connection.
-	ownIsDown bool
+	ownIsDown     bool
+	mayBeStarting bool
 }
+
+// MayBeStarting reports whether every server has refused the connection, or has a name that is not in DNS.
+func (e *UnreachableError) MayBeStarting() bool { return e.mayBeStarting }
 
 // Error names the servers and the reason for each.
 func (e *UnreachableError) Error() string { return e.describe("reach") }
@@ -212,6 +220,9 @@ func (a *connectAttempts) record(ctx context.Context, s client.StateChange) {
 	if a.cluster.Patient || len(a.last) < len(a.cluster.Servers) || time.Since(a.began) < refusalGrace {
 		return
 	}
+	if a.cluster.AwaitsStart && a.cluster.mayBeStarting(a.last) {
+		return
+	}
 	for _, err := range a.last {
 		if !isHopeless(err) {
 			return
@@ -257,17 +268,26 @@ func (a *connectAttempts) failure(ctx context.Context) *UnreachableError {
 // unreachable builds the error for servers that could not be reached. Both maps are keyed by the server's address.
 func (c *Cluster) unreachable(reasons map[string]string, causes map[string]error) *UnreachableError {
 	refused := len(c.Servers) > 0 && errno.Is(causes[c.Servers[len(c.Servers)-1]], syscall.ECONNREFUSED)
-	return &UnreachableError{servers: c.Servers, reasons: reasons, ownIsDown: c.autodetected && refused}
+	return &UnreachableError{
+		servers:       c.Servers,
+		reasons:       reasons,
+		ownIsDown:     c.autodetected && refused,
+		mayBeStarting: c.mayBeStarting(causes),
+	}
+}
+
+// mayBeStarting reports whether the error of every server is one that a starting server causes.
+func (c *Cluster) mayBeStarting(causes map[string]error) bool {
+	return !slices.ContainsFunc(c.Servers, func(server string) bool { return !starting.Explains(causes[server]) })
 }
 
 // isHopeless reports whether no server listens for clients at an address, or TLS with it is impossible.
 func isHopeless(err error) bool {
-	var dns *net.DNSError
 	var untrusted *tls.CertificateVerificationError
 	if op, isOp := errors.AsType[*net.OpError](err); errors.As(err, &untrusted) || isOp && op.Op == "remote error" {
 		return true
 	}
-	return errors.Is(err, errOtherPort) || errno.Is(err, syscall.ECONNREFUSED) || errors.As(err, &dns) && dns.IsNotFound
+	return errors.Is(err, errOtherPort) || starting.Explains(err)
 }
 
 // Reason returns in a few words why a connection could not be made.

@@ -38,17 +38,16 @@ func newSimulateCommand(env *cluster.Environment) *cobra.Command {
 		Long: `Run whole clusters in one process: real replicas, logs and snapshots on simulated
 disks, networks and clocks. The seed and the mode determine everything that happens.
 
-  zabkeeper simulate --seed 42                    replay one seed and print its trace
-  zabkeeper simulate --seed 42 --shrink           find fewer faults that still make it fail
-  zabkeeper simulate --seeds 1000                 run 1000 seeds in each mode, or until one fails
-  zabkeeper simulate --minutes 10 --mode oracle   run seeds in one mode for ten minutes
-
 Modes:
   safety     all kinds of faults, then everything heals
   liveness   all kinds of faults, then only a quorum heals
   oracle     the election is broken and gives arbitrary advice
   priority   servers of very different speeds
   lasting    distance, narrow links and slow or hung disks that never heal`,
+		Example: `  zabkeeper simulate --seed 42                    replay one seed and print its trace
+  zabkeeper simulate --seed 42 --shrink           find fewer faults that still make it fail
+  zabkeeper simulate --seeds 1000                 run 1000 seeds in each mode, or until one fails
+  zabkeeper simulate --minutes 10 --mode oracle   run seeds in one mode for ten minutes`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			modes, err := s.parseModes()

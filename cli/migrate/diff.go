@@ -37,8 +37,9 @@ func newDiffCommand(env *cluster.Environment) *cobra.Command {
 clients. Both can run zabkeeper or ZooKeeper. A znode that differs is read again before it
 is reported. The exit status is 1 if there are differences, or znodes that you may not read.
 To compare two servers of one cluster, give the address of one server in each argument.`,
-		Args: cobra.ExactArgs(2),
-		RunE: func(c *cobra.Command, args []string) error { return d.run(c.Context(), args) },
+		Example: "  zabkeeper diff old:2181/app new:2181/app",
+		Args:    cobra.ExactArgs(2),
+		RunE:    func(c *cobra.Command, args []string) error { return d.run(c.Context(), args) },
 	}
 	d.output.AddTo(c)
 	c.Flags().BoolVar(&d.numbers, "numbers", false, "also compare zxids, times and versions, which 'follow' copies")

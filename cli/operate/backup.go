@@ -26,14 +26,13 @@ func newBackupCommand(env *cluster.Environment) *cobra.Command {
 transaction after it. A follower without a vote makes it, so the cluster's clients do
 not notice.
 
-  zabkeeper backup create /backups 10.0.0.1:2181
-  zabkeeper backup list /backups
-  zabkeeper backup restore /backups/2026-01-31T04-00-00Z 10.0.0.1:2181
-
 FOLDER and BACKUP can also be in an S3-compatible store: s3://BUCKET/PREFIX. The
 credentials come from the environment, such as AWS_ACCESS_KEY_ID, or from
 ~/.aws/credentials. If AWS_REGION is set, it must be the bucket's region.
 For a store other than Amazon's, set AWS_ENDPOINT_URL.`,
+		Example: `  zabkeeper backup create /backups 10.0.0.1:2181
+  zabkeeper backup list /backups
+  zabkeeper backup restore /backups/2026-01-31T04-00-00Z 10.0.0.1:2181`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
@@ -132,9 +131,10 @@ func checkAge(list []backup.Kept, listedAt time.Time, ageMax time.Duration) erro
 func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 	var output console.Format
 	c := &cobra.Command{
-		Use:   "verify BACKUP",
-		Short: "Read a backup, or a data directory, to its end",
-		Args:  argumentsCheck(backupArgument),
+		Use:     "verify BACKUP",
+		Short:   "Read a backup, or a data directory, to its end",
+		Example: "  zabkeeper backup verify /backups",
+		Args:    argumentsCheck(backupArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			state, err := backup.Read(c.Context(), args[0], time.Time{}, backupPrinter(env))
 			if err == nil {
@@ -214,7 +214,8 @@ func newBackupShowCommand(env *cluster.Environment) *cobra.Command {
 		Long: `Print every znode with all its numbers, a line each and parents first. With the data
 directory of a server it is the state as of the last transaction in its log; the server
 may be running. 'zabkeeper history' prints the transactions themselves.`,
-		Args: argumentsCheck(backupArgument),
+		Example: "  zabkeeper backup show /backups/2026-01-31T04-00-00Z",
+		Args:    argumentsCheck(backupArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			state, err := readBackup(c.Context(), env, args[0], time.Time{})
 			if err != nil {
@@ -251,7 +252,8 @@ func newBackupZooKeeperCommand(env *cluster.Environment) *cobra.Command {
 		Long: `Write the content of a backup into an empty directory in ZooKeeper's own format. Stop
 the cluster's clients, make a backup, copy the directory to each server of an ensemble
 as its dataDir, add the file myid, and start the ensemble.`,
-		Args: argumentsCheck(backupArgument, directoryArgument),
+		Example: "  zabkeeper backup zookeeper /backups/2026-01-31T04-00-00Z zookeeper-data",
+		Args:    argumentsCheck(backupArgument, directoryArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			state, err := readBackup(c.Context(), env, args[0], time.Time{})
 			if err == nil {

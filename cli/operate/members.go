@@ -49,6 +49,7 @@ and its clients move to other servers. A removed leader hands over its leadershi
 On a server's machine, root and the server's user may do this, and the super user from
 anywhere. Others need WRITE permission on /zookeeper/config, or an address in the
 setting operators.`,
+		Example: "  zabkeeper node list",
 	}
 	addTimeoutFlag := func(c *cobra.Command) {
 		c.Flags().DurationVar(&f.timeout, "timeout", 5*time.Minute, "how long to wait")
@@ -76,10 +77,11 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 	replace := f.newReplaceCommand(env)
 	addTimeoutFlag(replace)
 	list := &cobra.Command{
-		Use:   "list [flags]",
-		Short: "List the members, and joined servers that are not members yet",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context(), env) },
+		Use:     "list [flags]",
+		Short:   "List the members, and joined servers that are not members yet",
+		Example: "  zabkeeper node list --server 10.0.0.1:2181",
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context(), env) },
 	}
 	format := f.newFormatCommand(env)
 	addTimeoutFlag(format)

@@ -35,10 +35,6 @@ func newCertCommand(env *cluster.Environment) *cobra.Command {
 		Long: `Create an authority, a certificate for every server in a node table, and one for
 clients. Do this on one machine, and copy the files to the others.
 
-  zabkeeper cert --nodes nodes.txt --dir tls
-  zabkeeper serve --id 1 --nodes nodes.txt --data /var/lib/zabkeeper --tls tls
-  zabkeeper cli --ca tls/ca.pem --cert tls/client.pem 10.0.0.1:2181
-
 Run it again to renew all certificates in the directory. The authority stays, and each
 certificate keeps its names and gets new ones from the node table and --host. Running
 servers and clients use the new files from their next connection on.
@@ -53,6 +49,9 @@ directory, and name the old directory with --names-from.
 
 Copy only ca.pem and its own server-N.pem to each server. Keep ca-key.pem away from the
 servers, because its holder can create certificates.`,
+		Example: `  zabkeeper cert --nodes nodes.txt --dir tls
+  zabkeeper serve --id 1 --nodes nodes.txt --data /var/lib/zabkeeper --tls tls
+  zabkeeper cli --ca tls/ca.pem --cert tls/client.pem 10.0.0.1:2181`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if r.days < 1 {

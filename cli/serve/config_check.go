@@ -27,7 +27,11 @@ Client login:   %s
 const comparedFormat = "Compared with:  ZooKeeper's process %d\n"
 
 func newConfigCommand(env *cluster.Environment) *cobra.Command {
-	c := &cobra.Command{Use: "config", Short: "Check a configuration"}
+	c := &cobra.Command{
+		Use:     "config",
+		Short:   "Check a configuration",
+		Example: "  zabkeeper config check --config server.toml",
+	}
 	var f Flags
 	var output console.Format
 	var textOnly, clientsKnowAll bool
@@ -46,9 +50,8 @@ With --staged, check new files before you install them. A file in that folder ta
 place of the one with the same name in the folder of --config, --zoocfg or --nodes.
 
 Exit status: 0 if a server would start with this configuration and no client would lose
-its session, 2 if not.
-
-  zabkeeper config check --nodes nodes.txt [--id 1] [--config server.toml]
+its session, 2 if not.`,
+		Example: `  zabkeeper config check --nodes nodes.txt [--id 1] [--config server.toml]
   zabkeeper config check --zoocfg zoo.cfg
   zabkeeper config check --config /etc/zabkeeper/server.toml --staged new
   zabkeeper config check --nodes nodes.txt --server 10.0.0.1:2181   also what it changes in this cluster`,

@@ -55,9 +55,8 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "serve",
 		Short: "Run a server",
-		Long: `Run a server, either as a member of a cluster or on its own.
-
-  zabkeeper serve                           one server on its own, on loopback
+		Long:  `Run a server, either as a member of a cluster or on its own.`,
+		Example: `  zabkeeper serve                           one server on its own, on loopback
   zabkeeper serve --id 1 --nodes nodes.txt  a server of the cluster in a node table
   zabkeeper serve --join 10.0.0.1:2181      a new server for a running cluster
   zabkeeper serve --config server.toml      with settings in TOML

@@ -17,9 +17,11 @@ import (
 func aclCommands() []*command {
 	return []*command{
 		{name: "getAcl", args: "PATH", short: "Print a znode's ACL: who may do what",
-			minArgs: 1, maxArgs: 1, paths: 1, flags: statFlag, run: runGetACL},
+			examples: []string{"/app"},
+			minArgs:  1, maxArgs: 1, paths: 1, flags: statFlag, topLevel: true, run: runGetACL},
 		{name: "setAcl", args: "PATH SCHEME:ID:PERMS[,...]", short: "Set a znode's ACL: who may do what",
-			minArgs: 2, maxArgs: 2, paths: 1, mutates: true, noTimeout: true, run: runSetACL,
+			examples: []string{"/app sasl:anna:cdrwa,world:anyone:r"},
+			minArgs:  2, maxArgs: 2, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSetACL,
 			long: "PERMS are letters from cdrwa: create and delete children, read, write, administer.",
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
@@ -27,8 +29,11 @@ func aclCommands() []*command {
 				recursiveFlag(f, "R", "also set it on everything below the znode")
 			}},
 		{name: "addauth", args: "SCHEME AUTH", short: "Log in: digest USER:PASSWORD, or sasl USER:PASSWORD",
-			minArgs: 1, maxArgs: 2, mutates: true, run: runAddAuth},
-		{name: "whoami", short: "Print the identities of this connection", run: runWhoAmI},
+			examples: []string{"digest anna:secret"},
+			minArgs:  1, maxArgs: 2, mutates: true, run: runAddAuth},
+		{name: "whoami", short: "Print the identities of this connection",
+			examples: []string{""},
+			topLevel: true, run: runWhoAmI},
 	}
 }
 

@@ -23,6 +23,8 @@ type command struct {
 	args  string // for the usage line
 	short string // one sentence, without its full stop
 	long  string // further explanation
+	// examples has the arguments of typical calls, the most usual one first.
+	examples []string
 	// minArgs and maxArgs limit the number of arguments. A maxArgs of -1 means no limit.
 	minArgs, maxArgs int
 	paths            int  // how many of the first arguments are paths
@@ -188,15 +190,27 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 	case n < c.minArgs:
 		return in, c.withUsage(errors.New("too few arguments"))
 	case c.maxArgs >= 0 && n > c.maxArgs:
-		if c.takesData() {
-			return in, c.withUsage(errors.New("too many arguments; put DATA with spaces between quotation marks"))
-		}
-		return in, c.withUsage(errors.New("too many arguments"))
+		return in, c.withUsage(errors.New("too many arguments" + c.adviceOnExtraArguments(in.args[c.maxArgs:])))
 	}
 	if version, err := flags.GetInt("version"); err == nil && (version < math.MinInt32 || int64(version) > math.MaxUint32) {
 		return in, c.withUsage(fmt.Errorf("%d is out of range for a version", version))
 	}
 	return in, nil
+}
+
+// adviceOnExtraArguments returns the end of the error about too many arguments, or "".
+func (c *command) adviceOnExtraArguments(extra []string) (advice string) {
+	if c.takesData() {
+		advice = "; put DATA with spaces between quotation marks"
+	}
+	switch {
+	case len(extra) > 1:
+	case c.takesForOlderVersion(extra[0]):
+		advice += "; to check the version, write -v " + extra[0]
+	case c.takesForOlderWatch(extra[0]):
+		advice += "; to set a watch, write -w"
+	}
+	return advice
 }
 
 // recursiveFlag adds --recursive with the given letter, r or R. The other letter is accepted too, because ZooKeeper's

@@ -21,7 +21,8 @@ const copyHelp = "Containers, TTLs and sequence counters are kept. To see the di
 
 func copyCommand() *command {
 	return &command{name: "cp", args: "FROM TO", short: "Copy a znode with its data and ACL",
-		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, cleansUp: true, topLevel: true, run: runCopy,
+		examples: []string{"/app/config /app/config-old", "-r /app /staging"},
+		minArgs:  2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, cleansUp: true, topLevel: true, run: runCopy,
 		long: "TO must not exist yet. With -r, ephemeral znodes are left out: they belong to their sessions.\n" + copyHelp + `
 
 Each step of a counter takes two writes. Without --counter-steps, cp refuses more than
@@ -35,7 +36,8 @@ Each step of a counter takes two writes. Without --counter-steps, cp refuses mor
 
 func moveCommand() *command {
 	return &command{name: "mv", args: "FROM TO", short: "Move a znode and everything below it in one transaction",
-		minArgs: 2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runMove,
+		examples: []string{"/staging /app"},
+		minArgs:  2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runMove,
 		long: "TO must not exist yet. If another client changes one of the znodes, nothing is moved.\n" + copyHelp}
 }
 

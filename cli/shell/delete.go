@@ -15,13 +15,15 @@ import (
 
 func deleteAllCommand() *command {
 	return &command{name: "deleteall", args: "PATH", short: "Delete a znode and everything below it",
-		minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteAll,
+		examples: []string{"/app/cache", "--if-exists /app/cache"},
+		minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteAll,
 		long: "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes. Data counts too: " +
 			"5 KiB count as one more znode, so one transaction deletes at most about 250 MB.",
 		flagRules: []flagcheck.Rule{flagcheck.Zero("limit", "the whole subtree is deleted")},
 		flags: func(f *pflag.FlagSet) {
 			f.IntP("batch", "b", 0, "delete this many znodes per transaction")
 			f.Int("limit", 0, "delete nothing if there are more znodes than this")
+			ifExistsFlag(f)
 		}}
 }
 
@@ -43,6 +45,9 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	if err != nil && done.Nodes > 0 {
 		return result{}, withNote(err, "incomplete: deleted %s%s", console.Plural(done.Nodes, "node"), sh.describeRemains(ctx, path, err))
+	}
+	if sh.isGoneAlready(ctx, in, err) {
+		return result{"", map[string]any{"deleted": 0, "atomic": true}}, nil
 	}
 	if err != nil {
 		return result{}, err

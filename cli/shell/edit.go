@@ -22,7 +22,8 @@ import (
 
 func editCommand() *command {
 	return &command{name: "edit", args: "PATH", short: "Edit a znode's data in $VISUAL or $EDITOR",
-		minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runEdit,
+		examples: []string{"/app/config"},
+		minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runEdit,
 		long: `If another client changes the znode in the meantime, its data stays. You see the difference,
 and your text is kept in a file.`}
 }

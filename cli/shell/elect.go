@@ -9,37 +9,59 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/internal/starting"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
 // runElect requests an election through this session's server, or else through the first server that replies. It then
 // waits until a server leads.
 func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
+	server, err := sh.electionServer(ctx)
+	if err != nil {
+		return result{}, err
+	}
+	to := serverzero.Internal(uint32(in.int("to")), server.HasZero && in.flags.Changed("to"))
+	text, err := elect(ctx, sh.cluster.Asker(), server, to)
+	if err != nil {
+		return result{}, fmt.Errorf("%s: %w", server.Address, err)
+	}
+	return result{text + "\n", text}, nil
+}
+
+// startPollInterval is how often the command tries servers that are still starting.
+const startPollInterval = 250 * time.Millisecond
+
+// electionServer returns the first server that replies. An election needs no session, so this cannot leave the wait for
+// starting servers to cluster.Dial.
+func (sh *shell) electionServer(ctx context.Context) (*cluster.ServerSelf, error) {
 	servers := sh.cluster.Servers
 	if sh.client != nil {
 		if s := sh.client.Server(); s != "" {
 			servers = []string{s}
 		}
 	}
-	asker := sh.cluster.Asker()
-	var problems []error
-	for _, s := range servers {
-		before, err := asker.Self(ctx, s)
-		if err != nil {
+	for {
+		var problems []error
+		mayBeStarting := true
+		for _, s := range servers {
+			server, err := sh.cluster.Asker().Self(ctx, s)
+			if err == nil {
+				return server, nil
+			}
 			problems = append(problems, err)
-			continue
+			mayBeStarting = mayBeStarting && starting.Explains(err)
 		}
-		to := serverzero.Internal(uint32(in.int("to")), before.HasZero && in.flags.Changed("to"))
-		text, err := elect(ctx, asker, before, to)
-		if err != nil {
-			return result{}, fmt.Errorf("%s: %w", s, err)
+		if !mayBeStarting {
+			return nil, errors.Join(problems...)
 		}
-		return result{text + "\n", text}, nil
+		if !sh.awaitsStart || !wait.For(startPollInterval, ctx.Done()) {
+			return nil, sh.adviseWaiting(errors.Join(problems...))
+		}
 	}
-	return result{}, errors.Join(problems...)
 }
 
 // electPollInterval is how often the command asks whether there is a new leader.

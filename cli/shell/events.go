@@ -15,12 +15,14 @@ func watchCommands() []*command {
 	return []*command{
 		watchCommand(),
 		{name: "addWatch", args: "PATH", short: "Print changes from now on, while you run other commands",
-			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runAddWatch,
+			examples: []string{"/members"},
+			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, run: runAddWatch,
 			flags: func(f *pflag.FlagSet) {
 				f.StringP("mode", "m", "PERSISTENT_RECURSIVE", "PERSISTENT for only the znode, or PERSISTENT_RECURSIVE")
 			}},
 		{name: "removewatches", args: "PATH", short: "Remove the watches on a znode",
-			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, run: runRemoveWatches,
+			examples: []string{"/members"},
+			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, run: runRemoveWatches,
 			flagRules: []flagcheck.Rule{
 				flagcheck.With("any").Ignores("children data persistent recursive recursively"),
 				flagcheck.With("recursive").Ignores("children data persistent"),
@@ -35,7 +37,8 @@ func watchCommands() []*command {
 				f.BoolP("any", "a", false, "all watches; this is the default")
 			}},
 		{name: "printwatches", args: "[on|off]", short: "Tell whether events are printed, or switch it on or off",
-			maxArgs: 1, offline: true, run: runPrintWatches},
+			examples: []string{"off"},
+			maxArgs:  1, offline: true, run: runPrintWatches},
 	}
 }
 

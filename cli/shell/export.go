@@ -31,8 +31,8 @@ on standard error, and the exit status is 1.
 
 The output is not a snapshot: if znodes change while this runs, it may have the old data
 of one and the new data of another. The command also works with ZooKeeper, so you can
-copy a tree from one cluster to another:
-
+copy a tree from one cluster to another.`,
+		Example: `  zabkeeper export /app >app.json
   zabkeeper export old:2181/app | zabkeeper import new:2181/app`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return runExport(env, c, args, quiet) },

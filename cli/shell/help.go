@@ -71,7 +71,11 @@ func didYouMean(name string) string {
 }
 
 func (c *command) help() string {
-	text := c.usage() + "\n\n" + c.short + ".\n"
+	text := c.usage() + "\n\n"
+	if len(c.examples) > 0 {
+		text += "Examples:\n" + c.exampleLines("") + "\n\n"
+	}
+	text += c.short + ".\n"
 	if c.long != "" {
 		text += "\n" + c.long + "\n"
 	}
@@ -81,6 +85,15 @@ func (c *command) help() string {
 		text += "\nFlags:\n" + set.FlagUsages()
 	}
 	return text
+}
+
+// exampleLines returns the command's examples for a help text. Each begins with the given prefix.
+func (c *command) exampleLines(prefix string) string {
+	var lines []string
+	for _, args := range c.examples {
+		lines = append(lines, strings.TrimRight("  "+prefix+c.name+" "+args, " "))
+	}
+	return strings.Join(lines, "\n")
 }
 
 // helpText returns the help text of the named command, or a list of all if name is empty.

@@ -18,7 +18,8 @@ import (
 
 func listCommand() *command {
 	return &command{name: "ls", args: "[PATH]", short: "List a znode's children",
-		maxArgs: 1, paths: 1, topLevel: true, run: runList, noTimeout: true,
+		examples: []string{"/app", "-R --values /app"},
+		maxArgs:  1, paths: 1, topLevel: true, run: runList, noTimeout: true,
 		flagRules: []flagcheck.Rule{
 			flagcheck.With("recursive").Ignores("stat"),
 			flagcheck.With("values").Ignores("stat"),

@@ -16,13 +16,16 @@ import (
 
 func membershipCommands() []*command {
 	return []*command{
-		{name: "config", short: "Print the ensemble's configuration", run: runConfig, flags: func(f *pflag.FlagSet) {
-			statFlag(f)
-			watchFlag(f)
-			f.BoolP("connect-string", "c", false, "print only its version and the addresses for clients")
-		}},
+		{name: "config", short: "Print the ensemble's configuration",
+			examples: []string{"-c"},
+			run:      runConfig, flags: func(f *pflag.FlagSet) {
+				statFlag(f)
+				watchFlag(f)
+				f.BoolP("connect-string", "c", false, "print only its version and the addresses for clients")
+			}},
 		{name: "reconfig", short: "Change the ensemble's members",
-			mutates: true, run: runReconfig, singleDash: []string{"file", "members", "add", "remove"},
+			examples: []string{"-remove 4"},
+			mutates:  true, run: runReconfig, singleDash: []string{"file", "members", "add", "remove"},
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
 				f.StringP("version", "v", "", "only if the configuration has this version, in `HEX`")
@@ -32,12 +35,14 @@ func membershipCommands() []*command {
 				f.String("remove", "", "`NUMBERS` of the members to remove")
 			}},
 		{name: "elect-leader", short: "Make the leader step down and hold a new election",
-			offline: true, mutates: true, run: runElect, flags: func(f *pflag.FlagSet) {
+			examples: []string{"", "--to 2"},
+			offline:  true, mutates: true, topLevel: true, run: runElect, flags: func(f *pflag.FlagSet) {
 				f.Int("to", 0, "`NUMBER` of the server that takes over, without an election")
 			},
 			long: "Scripts can also call it start."},
 		{name: "sync", args: "PATH", short: "Make later reads see everything committed so far",
-			minArgs: 1, maxArgs: 1, paths: 1, run: runSync},
+			examples: []string{"/app"},
+			minArgs:  1, maxArgs: 1, paths: 1, run: runSync},
 		{name: "extensions", short: "List the operations that the server adds to ZooKeeper's", run: runExtensions},
 	}
 }

@@ -21,9 +21,10 @@ import (
 
 func multiCommand() *command {
 	return &command{
-		name:  "multi",
-		args:  "[FILE]",
-		short: "Carry out several changes, either all or none",
+		name:     "multi",
+		args:     "[FILE]",
+		short:    "Carry out several changes, either all or none",
+		examples: []string{"changes.txt"},
 		long: `Each line of FILE, or of standard input, is a create, set, delete or check, as in
 a script. check demands that a znode exists, and with -v that it has this version.
 If a line fails, the error names it. In a script and at the prompt, name a FILE.
@@ -162,6 +163,11 @@ func (sh *shell) parseOperation(line string) (string, *input, error) {
 	}
 	if err != nil {
 		return "", nil, err
+	}
+	for _, flag := range []string{ifMissing, ifExists} {
+		if in.flags.Lookup(flag) != nil && in.bool(flag) {
+			return "", nil, fmt.Errorf("--%s is not available in a multi, which carries out every line or none", flag)
+		}
 	}
 	c.warnOfLostQuotes(sh.Stderr, rest)
 	if c.trimsSlashes() {

@@ -67,7 +67,14 @@ func Arguments(root *cobra.Command, args []string) []string {
 
 func (sh *shell) addTimeout(cmd *cobra.Command) {
 	cmd.Flags().DurationVar(&sh.timeout, "timeout", 10*time.Second,
-		"how long to wait for a connection, and for each answer; 0 or less for no limit")
+		"how long to wait for a connection, and for each answer; 0 or less for no limit. "+
+			"If you give a time above 0, the command also waits for a server that is still starting")
+}
+
+// noteTimeout decides whether to wait for servers that are still starting. Only a --timeout that the user has typed does
+// that, so that a wrong address fails at once by default. The link zkCli.sh has -waitforconnection instead.
+func (sh *shell) noteTimeout(cmd *cobra.Command) {
+	sh.awaitsStart = cmd.Flags().Changed("timeout") && sh.timeout > 0 && !sh.link.active
 }
 
 func shellCommand(sh *shell) *cobra.Command {
@@ -83,7 +90,7 @@ Exit status: 0 if every command succeeded, 1 if one failed, 2 for a mistake in t
 command line, 3 if no server could be reached.`,
 		Example: `  zabkeeper cli
   zabkeeper cli 127.0.0.1 2181 < input.txt
-  zabkeeper cli localhost:2181 getAcl /a
+  zabkeeper cli localhost:2181 sync /a
   zabkeeper cli n1:2181,n2:2181,n3:2181/app < script.txt`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			address, words, err := addressFirst(cmd, args)
@@ -100,6 +107,7 @@ command line, 3 if no server could be reached.`,
 			if address != "" || len(args) > 0 && args[0] == "" {
 				sh.emptyCluster = emptyname.InAddress(address)
 			}
+			sh.noteTimeout(cmd)
 			sh.link.waitLimit = sh.waitLimit(cmd.Flags())
 			if len(words) > 0 && commandNamed(words[0]).flags == nil {
 				flagcheck.ShellArguments(sh.Stderr, words[0], cmd.Flags(), words[1:])
@@ -182,7 +190,10 @@ func isInputFile(arg string) bool {
 // topLevelCommand wraps a command of the shell as a command of zabkeeper itself.
 func topLevelCommand(sh *shell, c *command) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: strings.TrimSpace(c.name + " " + c.args), Short: c.short, Long: strings.TrimSpace(c.short + ".\n\n" + c.long),
+		Use:     strings.TrimSpace(c.name + " " + c.args),
+		Short:   c.short,
+		Long:    strings.TrimSpace(c.short + ".\n\n" + c.long),
+		Example: c.exampleLines("zabkeeper "),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := c.checkNoServerArgument(args); err != nil {
 				return err
@@ -196,6 +207,7 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 				return err
 			}
 			sh.emptyCluster = emptyname.InFlagsOrEnvironment(cmd)
+			sh.noteTimeout(cmd)
 			sh.mode, sh.bare = oneCommand, true
 			return sh.runSingleCommand(cmd.Context(), c, func() error { return sh.finish(cmd.Context(), c, in, nil) })
 		},

@@ -10,9 +10,10 @@ import (
 
 func putCommand() *command {
 	return &command{
-		name:  "put",
-		args:  "PATH [DATA]",
-		short: "Create a znode, or replace its data",
+		name:     "put",
+		args:     "PATH [DATA]",
+		short:    "Create a znode, or replace its data",
+		examples: []string{"/app/workers 8", "-p /app/config --file config.json"},
 		long: dataHelp + "\nAn existing znode keeps its ACL and its children. Other clients may create or\n" +
 			"delete the znode at the same time; the last write wins. A new znode is open to\n" +
 			"everyone, whatever the ACL of its parent; for a secret, use create with an ACL.",

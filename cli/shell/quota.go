@@ -37,7 +37,10 @@ var limitFlags = []quotaLimit{
 func quotaCommands() []*command {
 	return []*command{
 		{name: "setquota", args: "PATH", short: "Limit the znodes and bytes in a znode and everything below it",
-			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, run: runSetQuota,
+			examples: []string{"-N 10000 /app"},
+			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSetQuota,
+			long: "Servers refuse writes above -N or -B only with the setting enforce_quota = true, or\n" +
+				"enforceQuota=true in a zoo.cfg. It is off by default, and then they only log such writes.",
 			flags: func(f *pflag.FlagSet) {
 				for _, l := range limitFlags {
 					f.IntP(l.flag, l.letter, -1, l.usage)
@@ -45,9 +48,11 @@ func quotaCommands() []*command {
 				}
 			}},
 		{name: "listquota", args: "PATH", short: "Print a znode's quota and its use",
-			minArgs: 1, maxArgs: 1, paths: 1, noTimeout: true, run: runListQuota},
+			examples: []string{"/app"},
+			minArgs:  1, maxArgs: 1, paths: 1, noTimeout: true, topLevel: true, run: runListQuota},
 		{name: "delquota", args: "PATH", short: "Remove a znode's quota",
-			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, run: runDeleteQuota,
+			examples: []string{"/app"},
+			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteQuota,
 			flags: func(f *pflag.FlagSet) {
 				for _, l := range limitFlags {
 					f.BoolP(l.flag, l.letter, false, "only the limit of setquota -"+l.letter)
@@ -121,6 +126,9 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	if err == nil {
 		sh.warnOfNestedQuotas(ctx, in.args[0])
+	}
+	if err == nil && (in.int("count-hard") >= 0 || in.int("bytes-hard") >= 0) {
+		sh.printHint("servers refuse writes above this limit only if they have the setting enforce_quota = true (zoo.cfg: enforceQuota=true)")
 	}
 	return result{"", map[string]any{"path": in.args[0], "quota": text}}, err
 }

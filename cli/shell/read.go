@@ -20,7 +20,8 @@ import (
 func readCommands() []*command {
 	return []*command{
 		{name: "get", args: "PATH", short: "Print a znode's data",
-			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runGet,
+			examples: []string{"/app/config"},
+			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, run: runGet,
 			long:      "A newline follows the data. 'read' prints the data as it is.",
 			flagRules: []flagcheck.Rule{flagcheck.When("with JSON or YAML", (*flagcheck.Line).IsStructured).Ignores("base64")},
 			flags: func(f *pflag.FlagSet) {
@@ -32,17 +33,21 @@ func readCommands() []*command {
 		findCommand(),
 		sizeCommand(),
 		{name: "stat", args: "PATH", short: "Print a znode's versions, timestamps and sizes",
-			long:    "Operators also see the client that owns an ephemeral znode.",
-			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runStat, flags: func(f *pflag.FlagSet) {
+			examples: []string{"/app/config"},
+			long:     "Operators also see the client that owns an ephemeral znode.",
+			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, run: runStat, flags: func(f *pflag.FlagSet) {
 				watchFlag(f)
 				linearizableFlag(f)
 			}},
 		{name: "read", args: "PATH", short: "Print a znode's data without adding a newline",
-			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runRead},
+			examples: []string{"/app/config"},
+			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, run: runRead},
 		{name: "getAllChildrenNumber", args: "PATH", short: "Count the znodes below a znode",
-			minArgs: 1, maxArgs: 1, paths: 1, run: runCount},
+			examples: []string{"/app"},
+			minArgs:  1, maxArgs: 1, paths: 1, run: runCount},
 		{name: "getEphemerals", args: "[PATH]", short: "List this session's ephemeral znodes",
-			maxArgs: 1, paths: 1, run: runEphemerals},
+			examples: []string{"/members"},
+			maxArgs:  1, paths: 1, run: runEphemerals},
 	}
 }
 

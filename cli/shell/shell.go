@@ -38,6 +38,7 @@ type shell struct {
 	flags *cluster.Flags
 
 	timeout        time.Duration
+	awaitsStart    bool // the timeout also applies to servers that are still starting
 	sessionTimeout time.Duration
 	readOnly       bool
 	strict         bool
@@ -118,11 +119,32 @@ func (sh *shell) withTimeout(ctx context.Context) (context.Context, context.Canc
 
 // connectFirst opens the first session.
 func (sh *shell) connectFirst(ctx context.Context) error {
-	if !sh.link.waits {
-		return sh.interruptible(ctx, sh.timeout, sh.connect)
+	if sh.link.waits {
+		sh.cluster.Patient = true
+		return sh.interruptible(ctx, sh.link.waitLimit, sh.connect)
 	}
-	sh.cluster.Patient = true
-	return sh.interruptible(ctx, sh.link.waitLimit, sh.connect)
+	err := sh.interruptible(ctx, sh.timeout, sh.connect)
+	if unreachable, ok := errors.AsType[*cluster.UnreachableError](err); ok && unreachable.MayBeStarting() {
+		return sh.adviseWaiting(err)
+	}
+	return err
+}
+
+// adviseWaiting names --timeout in the error about servers that may be starting, unless the command has waited for
+// them. The advice gets a line of its own, because scripts compare the first line.
+func (sh *shell) adviseWaiting(err error) error {
+	if sh.awaitsStart || sh.link.active {
+		return err
+	}
+	return fmt.Errorf("%w\nto wait for a server that is still starting, use --timeout 30s", err)
+}
+
+// printHint prints advice for a command that succeeds. Only a person at a terminal gets it, because cron and other programs
+// take any output on standard error for a problem.
+func (sh *shell) printHint(format string, args ...any) {
+	if _, onTerminal := console.Terminal(sh.Stderr); onTerminal && sh.mode != script && !sh.link.active {
+		_, _ = fmt.Fprintln(sh.Stderr, wording.Printable(fmt.Sprintf(format, args...)))
+	}
 }
 
 func (sh *shell) connect(ctx context.Context) (err error) {
@@ -139,6 +161,7 @@ func (sh *shell) connect(ctx context.Context) (err error) {
 	} else {
 		o.OnState = cluster.ReportOutages(sh.Stderr)
 	}
+	sh.cluster.AwaitsStart = sh.awaitsStart
 	sh.client, err = sh.cluster.Dial(ctx, o)
 	return err
 }

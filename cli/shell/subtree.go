@@ -19,7 +19,8 @@ import (
 
 func treeCommand() *command {
 	return &command{name: "tree", args: "[PATH]", short: "Show a znode and everything below it as a tree",
-		maxArgs: 1, paths: 1, topLevel: true, noTimeout: true, run: runTree,
+		examples: []string{"/app"},
+		maxArgs:  1, paths: 1, topLevel: true, noTimeout: true, run: runTree,
 		flags: func(f *pflag.FlagSet) { f.IntP("depth", "L", 0, "show at most this many levels; 0 or less for all") }}
 }
 
@@ -55,8 +56,9 @@ func runTree(ctx context.Context, sh *shell, in *input) (result, error) {
 
 func findCommand() *command {
 	return &command{name: "find", args: "PATH [PATTERN]", short: "Find znodes by name or data",
-		minArgs: 1, maxArgs: 2, paths: 1, topLevel: true, noTimeout: true, run: runFind,
-		long: "PATTERN is a name in which * matches any text, ? one character, and [abc] one of a, b and c:\nfind / '*.conf'",
+		examples: []string{"/ '*.conf'", "/app --data localhost"},
+		minArgs:  1, maxArgs: 2, paths: 1, topLevel: true, noTimeout: true, run: runFind,
+		long: "PATTERN is a name in which * matches any text, ? one character, and [abc] one of a, b and c.",
 		flags: func(f *pflag.FlagSet) {
 			f.String("data", "", "only znodes whose data contains `TEXT`")
 		}}
@@ -113,7 +115,8 @@ func (sh *shell) addWithData(ctx context.Context, found *lineResult, paths []str
 
 func sizeCommand() *command {
 	return &command{name: "du", args: "[PATH]", short: "Show how many bytes and znodes each child holds",
-		maxArgs: 1, paths: 1, topLevel: true, noTimeout: true, run: runSize}
+		examples: []string{"/app"},
+		maxArgs:  1, paths: 1, topLevel: true, noTimeout: true, run: runSize}
 }
 
 // subtreeSize is the size of a child with everything below it.

@@ -13,8 +13,9 @@ import (
 
 func watchCommand() *command {
 	return &command{name: "watch", args: "PATH [-- COMMAND...]",
-		short:   "Print every change as it happens, or run a command for each",
-		minArgs: 1, maxArgs: -1, paths: 1, noTimeout: true, topLevel: true, run: runWatch,
+		short:    "Print every change as it happens, or run a command for each",
+		examples: []string{"/app/config", "-r /members", "/app/config -- ./reload.sh"},
+		minArgs:  1, maxArgs: -1, paths: 1, noTimeout: true, topLevel: true, run: runWatch,
 		long: `This runs until Ctrl-C, through lost connections and expired sessions. It prints each change
 once and in order. If data is overwritten before it can be read, only the fact that it changed
 is printed. After a lost connection, the server sends the changes that were missed. If it cannot,
@@ -67,6 +68,7 @@ type watcher struct {
 	denied    map[string]bool    // the nodes that the client could not read
 	report    func(change) error // prints a change, or runs the command for it
 	quiet     bool               // true while the initial state is read, unless --initial is given
+	announced bool
 }
 
 func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
@@ -138,6 +140,7 @@ func (w *watcher) session(ctx context.Context) error {
 	if err := w.resync(ctx); err != nil {
 		return err
 	}
+	w.announce()
 	for w.quiet = false; ; {
 		select {
 		case <-ctx.Done():
@@ -151,6 +154,14 @@ func (w *watcher) session(ctx context.Context) error {
 			}
 		}
 	}
+}
+
+// announce tells a person, once, that the watch is set, and that it leaves out the znode's children.
+func (w *watcher) announce() {
+	if !w.recursive && !w.announced {
+		w.sh.printHint("watching %s, but not its children; for those, add -r", w.path)
+	}
+	w.announced = true
 }
 
 // retryForever repeats a request while connections are lost, until ctx ends.

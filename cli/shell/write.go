@@ -27,19 +27,22 @@ const dataHelp = "If DATA is -, it is read from standard input, except in script
 func writeCommands() []*command {
 	return []*command{
 		{name: "create", args: "PATH [DATA] [ACL]", short: "Create a znode",
-			minArgs: 1, maxArgs: 3, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runCreate,
-			long:      dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r.",
+			examples: []string{"/greeting hello", "-p --if-missing /app/workers 8", "--ttl 5m /maintenance"},
+			minArgs:  1, maxArgs: 3, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runCreate,
+			long:      dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r.\n\n" + ttlHelp,
 			flagRules: []flagcheck.Rule{flagcheck.Zero("ttl", "the znode does not expire")},
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")
 				f.BoolP("ephemeral", "e", false, "delete the znode when this session ends")
 				f.BoolP("container", "c", false, "delete the znode when its last child is deleted")
 				parentsFlag(f)
-				f.IntP("ttl", "t", 0, "delete the znode after this many `MILLISECONDS` without children or changes")
+				ttlFlag(f)
+				ifMissingFlag(f)
 				fileFlag(f)
 			}},
 		{name: "set", args: "PATH [DATA]", short: "Replace a znode's data",
-			minArgs: 1, maxArgs: 2, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSet,
+			examples: []string{"/greeting hello", "/app/config --file config.json"},
+			minArgs:  1, maxArgs: 2, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSet,
 			long: dataHelp,
 			flags: func(f *pflag.FlagSet) {
 				statFlag(f)
@@ -49,13 +52,18 @@ func writeCommands() []*command {
 			}},
 		putCommand(),
 		{name: "append", args: "PATH TEXT...", short: "Append text and a newline to a znode's data",
-			minArgs: 2, maxArgs: 2, paths: 1, restOfLine: true, mutates: true, topLevel: true, run: runAppend},
+			examples: []string{"/notes another line"},
+			minArgs:  2, maxArgs: 2, paths: 1, restOfLine: true, mutates: true, topLevel: true, run: runAppend},
 		editCommand(),
 		copyCommand(),
 		moveCommand(),
 		{name: "delete", args: "PATH", short: "Delete a znode without children",
-			minArgs: 1, maxArgs: 1, paths: 1, mutates: true, topLevel: true, run: runDelete,
-			flags: func(f *pflag.FlagSet) { versionFlag(f, "znode") }},
+			examples: []string{"/greeting", "--if-exists /greeting"},
+			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, topLevel: true, run: runDelete,
+			flags: func(f *pflag.FlagSet) {
+				versionFlag(f, "znode")
+				ifExistsFlag(f)
+			}},
 		deleteAllCommand(),
 		multiCommand(),
 	}
@@ -118,12 +126,16 @@ func (sh *shell) data(ctx context.Context, in *input) ([]byte, error) {
 // createOptions converts the flags and the ACL argument of a create command into options.
 func (sh *shell) createOptions(in *input) (o client.CreateOptions, err error) {
 	sequential, ephemeral, container := in.bool("sequential"), in.bool("ephemeral"), in.bool("container")
-	ttl := in.int("ttl")
+	ttl := in.ttl()
 	switch {
 	case container && sequential:
 		return o, &usageError{"-c cannot be combined with -s"}
 	case container && ephemeral:
 		return o, &usageError{"-c cannot be combined with -e"}
+	case in.bool(ifMissing) && ephemeral:
+		return o, &usageError{"--if-missing cannot be combined with -e, because the existing znode may be another session's"}
+	case in.bool(ifMissing) && sequential:
+		return o, &usageError{"--if-missing cannot be combined with -s, which always makes a new name"}
 	case ttl < 0:
 		return o, &usageError{"-t is a number of milliseconds above 0"}
 	case ttl != 0 && (container || ephemeral):
@@ -173,6 +185,9 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
 	path, err := sh.client.Create(ctx, in.args[0], data, o)
+	if sh.existsAlready(ctx, in, err) {
+		return result{"", map[string]any{"path": in.args[0], "created": false}}, nil
+	}
 	err = sh.explainMissingParent(in, err)
 	if err == nil && in.bool("ephemeral") {
 		sh.warnOfShortSession()
@@ -181,7 +196,11 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 		_, _ = fmt.Fprintln(sh.Stderr, "Created", wording.Printable(path))
 		return result{}, nil
 	}
-	return result{"Created " + path + "\n", map[string]any{"path": path}}, err
+	fields := map[string]any{"path": path}
+	if in.bool(ifMissing) {
+		fields["created"] = true
+	}
+	return result{"Created " + path + "\n", fields}, err
 }
 
 // explainMissingParent rewords the error of a create if the znode's parent does not exist.
@@ -248,5 +267,13 @@ func runDelete(ctx context.Context, sh *shell, in *input) (result, error) {
 	if in.args[0] == "/" {
 		return result{}, errors.New("the root cannot be deleted")
 	}
-	return result{"", map[string]any{"path": in.args[0]}}, sh.client.Delete(ctx, in.args[0], in.version())
+	err := sh.client.Delete(ctx, in.args[0], in.version())
+	if sh.isGoneAlready(ctx, in, err) {
+		return result{"", map[string]any{"path": in.args[0], "deleted": 0}}, nil
+	}
+	fields := map[string]any{"path": in.args[0]}
+	if in.bool(ifExists) {
+		fields["deleted"] = 1
+	}
+	return result{"", fields}, err
 }

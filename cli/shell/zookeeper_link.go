@@ -135,16 +135,10 @@ func (sh *shell) parseAsZooKeeper(c *command, words []string) (*input, error) {
 // arguments are not in an older form.
 func (sh *shell) olderForm(c *command, in *input, tooMany error) error {
 	last := in.args[c.maxArgs]
-	switch c.name {
-	case "set", "delete", "setAcl":
-		if _, err := strconv.Atoi(last); err != nil {
-			return tooMany
-		}
+	switch {
+	case c.takesForOlderVersion(last):
 		_, _ = fmt.Fprintf(sh.Stderr, "warning: %s ignores the version %s in this place, as ZooKeeper's shell does; to check it, write -v %[2]s\n", c.name, last)
-	case "get", "ls", "stat":
-		if !slices.Contains([]string{"true", "false", "watch", "1"}, strings.ToLower(last)) {
-			return tooMany
-		}
+	case c.takesForOlderWatch(last):
 		// If ZooKeeper's shell runs a single command, it exits before any event can arrive, so no watch is needed.
 		if sh.mode != oneCommand {
 			// ZooKeeper's shell sets a watch whatever the last word is, even if it is "false".
@@ -158,4 +152,16 @@ func (sh *shell) olderForm(c *command, in *input, tooMany error) error {
 		return tooMany
 	}
 	return nil
+}
+
+// takesForOlderVersion reports whether an additional last argument is a version, as in the older form 'delete /a 3'.
+func (c *command) takesForOlderVersion(last string) bool {
+	_, err := strconv.Atoi(last)
+	return err == nil && slices.Contains([]string{"set", "delete", "setAcl"}, c.name)
+}
+
+// takesForOlderWatch reports whether an additional last argument asks for a watch, as in the older form 'get /a true'.
+func (c *command) takesForOlderWatch(last string) bool {
+	return slices.Contains([]string{"get", "ls", "stat"}, c.name) &&
+		slices.Contains([]string{"true", "false", "watch", "1"}, strings.ToLower(last))
 }

@@ -22,7 +22,10 @@ type Member struct {
 // Group is the list of participants that are alive. It is compatible with kazoo's Party.
 //
 // Guarantees: a member is listed from Join until Leave or until its session ends. So a member that has crashed stays
-// listed for up to one session timeout. For a znode that is created again after an expiry, use the function Register.
+// listed for up to one session timeout.
+//
+// If the client renews an expired session, the member is out of the group, and no call reports that: Members goes on
+// without it. So call Join before each call of Members. For a znode that is created again by itself, use the function Register.
 type Group struct {
 	c            *client.Client
 	path         string
@@ -45,7 +48,8 @@ func NewGroup(c *client.Client, path, identifier string) *Group {
 // ID returns this participant's Member.ID.
 func (g *Group) ID() string { return g.ownName }
 
-// Join enters the group. Joining again has no effect. After an error the participant is not a member, unless it was one before.
+// Join enters the group. For a member it has no effect, and after an expiry it makes the participant a member again.
+// After an error the participant is not a member, unless it was one before.
 func (g *Group) Join(ctx context.Context) error {
 	g.mu.Lock()
 	leaving, joined := g.leaving, g.joined

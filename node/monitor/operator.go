@@ -57,7 +57,8 @@ func (m *Monitor) runOperatorCommand(c *clients.Conn, line string) string {
 // operateFaults shows or changes the injected faults.
 func (m *Monitor) operateFaults(argument string) string {
 	if m.faults == nil {
-		return wording.Refused + "fault injection is off; start this server with --faults none to inject faults later\n"
+		return wording.Refused + "fault injection is off; start this server with --faults none to inject faults later; " +
+			"if run3.sh has started it, run test_scripts/kill.sh, and then ZABKEEPER_FLAGS='--faults none' test_scripts/run3.sh\n"
 	}
 	if argument != "" {
 		f, err := faults.Parse(argument)

@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"bufio"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/embedded"
+)
+
+func TestOnlyATerminalGetsTheHintOnQuotas(t *testing.T) {
+	at := embedded.Start(t)
+	runAt(t, at, 0, "", "create /a")
+	require.Empty(t, runAt(t, at, 0, "", "setquota -N 3 /a"))
+	for line, hints := range map[string]bool{
+		"setquota --server " + at + " -N 3 /a":         true,
+		"setquota --server " + at + " -n 3 /a":         false,
+		"zkCli.sh -server " + at + " setquota -N 3 /a": false,
+	} {
+		user, program := openTerminal(t)
+		require.Zero(t, Execute(strings.Fields(line), strings.NewReader(""), io.Discard, program))
+		_, err := program.WriteString("end\n")
+		require.NoError(t, err)
+		first, err := bufio.NewReader(user).ReadString('\n')
+		require.NoError(t, err)
+		require.Equal(t, hints, strings.Contains(first, "enforce_quota"), "%s: %s", line, first)
+	}
+}

@@ -5,7 +5,7 @@
 set -euo pipefail
 packages=(default-jdk-headless maven python3-venv python3-kazoo python3-pure-sasl python3-kerberos zookeeper libcurator-recipes-java
   krb5-kdc krb5-admin-server krb5-user tmux zsh git chromium prometheus rpm gcc libc6-dev libssl-dev dpkg-dev debootstrap
-  systemd-container nftables iproute2 strace openssh-client qemu-user curl openssl valgrind sudo ansible-core)
+  systemd-container nftables iproute2 strace openssh-client qemu-user curl jq openssl valgrind sudo ansible-core)
 services=(krb5-kdc krb5-admin-server prometheus) # each has the name of its package
 if [ $# -gt 0 ]; then
   packages=("$@")

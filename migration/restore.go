@@ -18,6 +18,9 @@ type Restoration struct {
 	Fill func(zookeeper.Receiver) error
 	// Above is a zxid that a client is known to have seen, or 0.
 	Above int64
+	// LastEpoch is the highest epoch of which the source, or the data of an earlier cluster, has a trace; or 0. Unlike
+	// Above, it gets no jump for the state's age, because it may already contain that of an earlier restore.
+	LastEpoch zxid.Epoch
 	// Lease is the longest timeout among the sessions that have ephemeral znodes in the state, and that the restore
 	// does not keep. For that long, their clients may still believe that they hold locks.
 	Lease time.Duration
@@ -100,8 +103,9 @@ func (r *Restoration) zxidFloor(now time.Time) (zxid.Zxid, error) {
 	}
 	seen := zxid.Zxid(max(r.Zxid, r.Above))
 	epoch := uint64(seen.Epoch()) + skippedMin + uint64(100*math.Sqrt(age.Seconds()))
+	epoch = max(epoch, uint64(r.LastEpoch)+skippedMin)
 	if epoch > uint64(zxid.EpochMax-epochsLeft) {
-		return 0, fmt.Errorf("too few epochs are left above zxid %s", seen)
+		return 0, fmt.Errorf("too few epochs are left above zxid %s", max(seen, zxid.New(r.LastEpoch, 0)))
 	}
 	return zxid.New(zxid.Epoch(epoch), 0), nil
 }

@@ -83,3 +83,20 @@ func TestZxidFloorGrowsWithTheAgeOfTheState(t *testing.T) {
 		t.Errorf("%v leaves no epochs", floor)
 	}
 }
+
+func TestZxidFloorDoesNotAddUpJumps(t *testing.T) {
+	now := time.Now()
+	r := Restoration{Zxid: int64(zxid.New(5, 9)), At: now.Add(-24 * time.Hour)}
+	forAge, err := r.zxidFloor(now)
+	require.NoError(t, err)
+
+	r.LastEpoch = 7
+	floor, err := r.zxidFloor(now)
+	require.NoError(t, err)
+	require.Equal(t, forAge, floor)
+
+	r.LastEpoch = forAge.Epoch() + 1
+	floor, err = r.zxidFloor(now)
+	require.NoError(t, err)
+	require.Equal(t, r.LastEpoch+1000, floor.Epoch())
+}

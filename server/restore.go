@@ -25,8 +25,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// PlanRestore is Resolve for a restore into the data directory f.Data, which must be empty. Without settings, f.ID names the
-// server. It only reads.
+// PlanRestore is Resolve for a restore into the data directory f.Data, which must have no data. Without settings, f.ID
+// names the server. It only reads.
 func PlanRestore(f Flags) (*Plan, error) {
 	p, err := resolveToRestore(f)
 	if err != nil {
@@ -38,6 +38,7 @@ func PlanRestore(f Flags) (*Plan, error) {
 	if p.Table != nil && p.own() != nil && p.own().Observer {
 		return nil, fmt.Errorf("server %d is an observer; restore on a voter", p.own().Number())
 	}
+	p.warnOfForeignFiles()
 	return p, datadirs.CheckEmpty(p.dataDirSettings())
 }
 
@@ -95,8 +96,7 @@ func (p *Plan) Restore(fill func(dial func(context.Context) (*client.Client, err
 		err = vfs.OS{}.SyncDir(data)
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nNo server starts from %s until this command has succeeded. To give the restore up, delete the folder %s",
-			err, data, filepath.Join(data, datadir.RestoringDir))
+		return fmt.Errorf("%w\nNo server starts from %s until this command has succeeded. %s", err, data, datadir.GiveRestoreUp(data))
 	}
 	return nil
 }
@@ -156,15 +156,18 @@ func (p *Plan) restoreMarked(fill func(dial func(context.Context) (*client.Clien
 		defer logLock.Close() //nolint:errcheck // the process ends
 	}
 	n, err := openUnreachable(zxid.ServerID(c.ID), staging)
-	if err != nil {
-		return err
+	if err == nil {
+		err = fillUnreachable(n, fill)
 	}
-	err = fill(func(ctx context.Context) (*client.Client, error) { return dialUnreachable(ctx, n) })
-	if err = errors.Join(n.Close(), err); err != nil {
+	// The state is in memory, so its snapshot can have the space of the temporary server's files.
+	if err = errors.Join(err, os.RemoveAll(staging)); err != nil {
 		return err
 	}
 	n.Locked(func(state *replica.State) { err = p.createRestored(state) })
-	return err
+	if err != nil {
+		return errors.Join(err, discardEarlierAttempt(c.Data, staging)) // a full disk gets its space back
+	}
+	return nil
 }
 
 // discardEarlierAttempt removes the files of an interrupted restore. CheckEmpty has found that no server has started with them.

@@ -2,10 +2,13 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"net"
 	"sync"
+	"syscall"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -31,6 +34,7 @@ func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
 		ClientAddress:      forClients,
 		Opened:             map[string]*socket.Listener{forClients: clients},
 		PeerPorts:          map[string]net.Listener{forElections: newSilentListener(), forFollowers: newSilentListener()},
+		SegmentBytes:       16 << 20,              // so that the log takes little more space than the tree
 		SnapshotBytes:      math.MaxInt64 / 1024, // its state is saved only once, by the caller
 		SnapshotBytesSet:   true,
 		SnapshotRecords:    math.MaxInt32,
@@ -39,22 +43,48 @@ func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
 	})
 }
 
+// fillUnreachable lets the function 'fill' write to a server from openUnreachable, and then closes that server. If the
+// server fails, or its disk is full, the sessions of 'fill' are closed, because they would wait for ever.
+func fillUnreachable(n *node.Node, fill func(dial func(context.Context) (*client.Client, error)) error) error {
+	usable, stop := context.WithCancelCause(context.Background())
+	var watcher sync.WaitGroup
+	watcher.Go(func() { stop(awaitUnusable(usable, n)) })
+	err := fill(func(ctx context.Context) (*client.Client, error) { return dialUnreachable(ctx, usable, n) })
+	if cause := context.Cause(usable); cause != nil {
+		err = cause // the error of 'fill' only says that its session has ended
+	}
+	stop(nil)
+	watcher.Wait()
+	return errors.Join(n.Close(), err)
+}
+
+// awaitUnusable returns why the server cannot store any more, or nil once ctx has ended.
+func awaitUnusable(ctx context.Context, n *node.Node) error {
+	poll := time.NewTicker(50 * time.Millisecond)
+	defer poll.Stop()
+	for !n.WaitsForSpace() {
+		select {
+		case <-poll.C:
+		case <-n.Done():
+			return errors.New("the restore's own server has stopped")
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return fmt.Errorf("the restore's temporary copy: %w", syscall.ENOSPC)
+}
+
 // dialUnreachable opens an operator's session with a server from openUnreachable. It waits until the server serves
-// clients, and fails if the server stops first.
-func dialUnreachable(ctx context.Context, n *node.Node) (*client.Client, error) {
+// clients. The waiting and the session both end with the context 'usable'.
+func dialUnreachable(ctx, usable context.Context, n *node.Node) (*client.Client, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go func() {
-		select {
-		case <-n.Done():
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
+	defer context.AfterFunc(usable, cancel)()
 	zk, err := dialSelf(ctx, n, client.Options{Operator: true, FrameBytesMax: remote.OperatorFrameBytesMax})
 	if err != nil {
 		return nil, fmt.Errorf("the restore's own server does not answer: %w", err)
 	}
+	context.AfterFunc(usable, func() { _ = zk.Close(usable) }) // it does not wait, because that context has ended
 	return zk, nil
 }
 

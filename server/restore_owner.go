@@ -8,21 +8,43 @@ import (
 	"os/user"
 	"path/filepath"
 	"strconv"
+	"strings"
 
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
-// futureOwner returns a function that makes the server's user the owner of the data directory, if root runs the
+// warnOfForeignFiles names the files that the restore leaves alone. They may show that --data was mistyped.
+func (p *Plan) warnOfForeignFiles() {
+	const shownMax = 8
+	names := datadirs.Foreign(p.dataDirSettings())
+	if len(names) == 0 {
+		return
+	}
+	list := strings.Join(names[:min(len(names), shownMax)], ", ")
+	if len(names) > shownMax {
+		list += fmt.Sprintf(" and %d more", len(names)-shownMax)
+	}
+	p.Warnings = append(p.Warnings, config.Problem{
+		File: p.Config.Data,
+		What: "this directory has other files, which stay as they are: " + wording.PrintableLine(list),
+		Fix:  "it also keeps its owner, so if it is the right one, check that the server's user can write to it",
+	})
+}
+
+// futureOwner returns a function that makes the server's user the owner of the restored files, if root runs the
 // restore. Call futureOwner before the directory is created.
 func (p *Plan) futureOwner() (chown func() error) {
 	data := p.Config.Data
 	uid, gid, found := p.serversUser()
+	foreign := datadirs.Foreign(p.dataDirSettings())
 	return func() error {
 		if os.Geteuid() != 0 || !found {
 			return nil
 		}
-		if err := datadirs.HandOver(data, uid, gid); err != nil {
+		if err := datadirs.HandOver(data, foreign, uid, gid); err != nil {
 			return fmt.Errorf("give %s to the server's user: %w", data, err)
 		}
 		return nil

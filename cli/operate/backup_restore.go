@@ -34,7 +34,8 @@ type restorer struct {
 	above             int64
 	wait              time.Duration
 
-	cleared bool // the cluster's tree has been deleted
+	lastEpoch zxid.Epoch // see migration.Restoration
+	cleared   bool       // the cluster's tree has been deleted
 }
 
 func newBackupRestoreCommand(env *cluster.Environment) *cobra.Command {
@@ -52,12 +53,13 @@ or a data directory whose log goes back that far.
 Times in the names of backups and in messages are in UTC.
 
 Clients are not served while this runs. Their sessions end, and their ephemeral znodes
-with them. The cluster goes on with much higher zxids, so fencing tokens only rise. If its
-log still says that clients have seen a later zxid, restore again with --above.
+with them. The cluster goes on with much higher zxids, so fencing tokens only rise. After
+an earlier restore whose data is gone, name the highest zxid of its clients with --above.
 
 With --data, no server runs. The command fills the empty data directory of one server of a
-new cluster, which --config, --zoocfg or --id names. Stop the old servers first. Afterwards,
-start this server, and the others without data. They serve clients once all voters run.
+new cluster, which --config, --zoocfg or --id names. If the other servers still serve
+clients, do not use it: a server without data copies theirs. Otherwise stop them, move their
+data aside, restore, and start all servers. They serve clients once all voters run.
 No server starts from a directory whose restore has not finished; run the command again.
 
 With --path, only that subtree becomes what it was, while the cluster serves: znodes are
@@ -119,6 +121,9 @@ func (r *restorer) run(ctx context.Context, given func(flag string) bool, args [
 	until, last, err := parseTimeOrZxid(r.at, time.Now())
 	if err != nil {
 		return console.Exit(console.StatusUsage, fmt.Errorf("--at: %w", err))
+	}
+	if r.path == "" {
+		r.lastEpoch = lastEpochOfSource(args[0])
 	}
 	load := func() (backup.Loaded, error) {
 		state, err := readUntilShort(resources.Shortage(), func() (backup.Loaded, error) { return r.read(ctx, args[0], until, last) })
@@ -269,7 +274,8 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 		err = copier.Restore(r.restoration(state, copier))
 	}
 	if errors.Is(err, migration.ErrInUse) {
-		return errors.New("the cluster is not empty; --replace deletes what it has")
+		return errors.New("the cluster is not empty, so nothing was restored; to undo one subtree, use --path. " +
+			"Only if you want to lose everything that the cluster has, make a backup of it, and add --replace")
 	}
 	// The restore failed after it deleted the cluster's tree. A continuous backup of this cluster may now end with the
 	// incomplete tree, so the next attempt must name the zxid to restore.
@@ -295,11 +301,12 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 // restoration describes the restore of a whole tree through this copier.
 func (r *restorer) restoration(state backup.Loaded, copier *migration.Copier) *migration.Restoration {
 	restoration := &migration.Restoration{
-		Zxid:  int64(state.Zxid),
-		At:    state.At,
-		Above: max(r.above, int64(state.Highest)),
-		Wait:  r.wait,
-		Say:   backupPrinter(r.env),
+		Zxid:      int64(state.Zxid),
+		At:        state.At,
+		Above:     max(r.above, int64(state.Highest)),
+		LastEpoch: r.lastEpoch,
+		Wait:      r.wait,
+		Say:       backupPrinter(r.env),
 	}
 	restoration.Fill = func(into zookeeper.Receiver) error {
 		r.cleared = true

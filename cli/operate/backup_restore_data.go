@@ -10,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
@@ -46,6 +47,7 @@ func (r *restorer) restoreDirectory(ctx context.Context, load func() (backup.Loa
 	for _, warning := range plan.Warnings {
 		say("warning: " + warning.String())
 	}
+	r.lastEpoch = max(r.lastEpoch, lastSavedEpoch(plan.Config.Data, say))
 	if r.dryRun {
 		return r.describeDirectory(plan, load)
 	}
@@ -61,10 +63,17 @@ func (r *restorer) restoreDirectory(ctx context.Context, load func() (backup.Loa
 		copied = copier.Progress()
 		return err
 	})
+	if vfs.LacksSpace(err) {
+		if state.State == nil { // the disk was full before the source was read
+			state, _ = load()
+		}
+		return explainRestoreSpace(err, plan.Config, state)
+	}
 	if err != nil {
 		return err
 	}
-	say("start this server, and the others without data; clients are served once all voters run")
+	say("if the other servers still serve clients, leave them alone, and move this server's data aside: it then copies theirs")
+	say("otherwise stop them, move their data aside, and start all servers; they serve the restored tree once all voters run")
 	return r.printRestored(state, copied)
 }
 

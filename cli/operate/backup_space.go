@@ -5,7 +5,9 @@ import (
 	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
+	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
@@ -51,4 +53,22 @@ func (m *backupMaker) spaceNeeded(ctx context.Context) string {
 		}
 	}
 	return fmt.Sprintf("%d times the size of the tree plus %s", trees, console.ByteText(logBytes))
+}
+
+// explainRestoreSpace adds to the error of a full disk how much space a restore into the server's data directory needs.
+// The state is zero if the source is unreadable.
+func explainRestoreSpace(err error, c *config.Config, state backup.Loaded) error {
+	// The restore first keeps the tree in a temporary log, whose segments it cannot fill completely. It then replaces
+	// that log by a snapshot and two segments.
+	const temporarySegmentsBytes = 32 << 20
+	needed := max(2*c.SegmentBytes, temporarySegmentsBytes)
+	size := "the size of the tree plus " + console.ByteText(needed)
+	if state.State != nil {
+		size = console.ByteText(needed + state.Tree.Bytes() + state.Tree.Bytes()/8)
+	}
+	free, _ := resources.DiskSpace(c.Data)
+	// Only the cause's text is kept, because the general explanation of a full disk would replace this one.
+	return fmt.Errorf("the disk is full: the restore needs about %s in %s, which has %s free; "+
+		"enlarge the disk, or move a folder saved-NAME to another one, and run the command again\n%s",
+		size, c.Data, console.ByteText(free), err.Error())
 }

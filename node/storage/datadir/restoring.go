@@ -15,10 +15,15 @@ const RestoringDir = "restoring"
 // CheckRestoring returns an error if a restore into dir has begun, and has not finished. No server may start in such a
 // directory, because servers that lack the restored data would bootstrap a cluster with an empty tree.
 func CheckRestoring(fsys vfs.FS, dir string) error {
-	mark := path.Join(dir, RestoringDir)
 	if names, _ := fsys.List(dir); !slices.Contains(names, RestoringDir) { // if dir is unreadable, a later step reports that
 		return nil
 	}
 	return fmt.Errorf("a restore into %s has not finished, and without it the servers could found a cluster with an empty tree; "+
-		"wait for 'zabkeeper backup restore --data', or run it again; to give the restore up, delete the folder %s", dir, mark)
+		"wait for 'zabkeeper backup restore --data', or run it again. %s", dir, GiveRestoreUp(dir))
+}
+
+// GiveRestoreUp returns advice for an error message: when and how to start a server whose restore has not finished.
+func GiveRestoreUp(dir string) string {
+	return "Only if the other servers still serve clients, or you want an empty tree, delete the folder " +
+		path.Join(dir, RestoringDir) + " to give the restore up"
 }

@@ -15,16 +15,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 )
 
-// CheckEmpty returns an error if the directories have data, in which case a restore must not write into them. The files
-// of an interrupted restore do not count as data. CheckEmpty only reads.
+// CheckEmpty returns an error if the directories have data of zabkeeper or ZooKeeper, in which case a restore must not
+// write into them. The files of an interrupted restore do not count as data. CheckEmpty only reads.
 func CheckEmpty(settings Settings) error {
 	found, err := newSearch(settings).findData()
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if found != "" {
-		return fmt.Errorf("nothing was restored, because there is data in %s; stop the server and move its data away, "+
-			"also that of any separate log, but leave myid. A folder %s is not in the way", found, filepath.Join(settings.Data, "saved-NAME"))
+		return fmt.Errorf("nothing was restored, because there is data in %s. If the other servers still serve clients, "+
+			"no restore is needed: a server copies their data. Only if you want a new cluster without the later writes of this one, "+
+			"stop all servers, and move this data aside into %s, also that of any separate log. Leave myid and the files of the settings",
+			found, filepath.Join(settings.Data, "saved-NAME"))
 	}
 	return nil
 }
@@ -45,28 +47,22 @@ func (s *search) findData() (string, error) {
 		return strings.Join(folders(s.Data), " or "), nil
 	}
 	entries, err := os.ReadDir(s.Data)
-	if errors.Is(err, fs.ErrNotExist) || exists(filepath.Join(s.Data, datadir.RestoringDir)) {
+	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
+	isMarked := exists(filepath.Join(s.Data, datadir.RestoringDir))
 	for _, e := range entries {
-		if !isOperators(e.Name()) && !s.holdsNothing(e.Name()) {
+		kind := kindOf(e.Name())
+		isData := kind == serversData || kind == restoredData && !isMarked
+		if isData && !isEmptyFolder(filepath.Join(s.Data, e.Name())) {
 			return fmt.Sprintf("%s, such as %s", s.Data, e.Name()), nil
 		}
 	}
 	return "", err
 }
 
-// isOperators reports whether a name in a data directory belongs to the operator, so that a restore leaves it alone.
-func isOperators(name string) bool {
-	return name == "myid" || name == "lost+found" || strings.HasPrefix(name, "saved-")
-}
-
-// holdsNothing reports whether a name in the data directory is an empty folder, or a file that stays behind when data is moved.
-func (s *search) holdsNothing(name string) bool {
-	if slices.Contains([]string{"log", "snap", "lock", dirowner.File, "zookeeper_server.pid"}, name) {
-		return true // CheckCreate has already checked that log and snap hold no data
-	}
-	entries, err := os.ReadDir(filepath.Join(s.Data, name))
+func isEmptyFolder(name string) bool {
+	entries, err := os.ReadDir(name)
 	return err == nil && len(entries) == 0
 }
 
@@ -81,24 +77,56 @@ func folders(data string) []string {
 	return all
 }
 
-// HandOver changes the owner of a restored data directory, and of the files that the restore has written into it and
-// into its linked folders.
-func HandOver(data string, user, group int) error {
-	var names []string
-	err := filepath.WalkDir(resolved(data), func(name string, e fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case name == resolved(data) || !isOperators(e.Name()):
-			names = append(names, name)
-		case e.IsDir():
-			return fs.SkipDir
+// Foreign returns the names in the data directory that belong to other programs, or to the operator's settings.
+func Foreign(settings Settings) (names []string) {
+	entries, _ := os.ReadDir(settings.Data) // CheckEmpty reports why it cannot be read
+	for _, e := range entries {
+		if isForeign(settings, e) {
+			names = append(names, e.Name())
 		}
-		return nil
-	})
+	}
+	return names
+}
+
+func isForeign(settings Settings, e fs.DirEntry) bool {
+	name := filepath.Join(settings.Data, e.Name())
+	if e.IsDir() && (e.Name() == "log" || e.Name() == "snap") { // /var has both
+		entries, _ := os.ReadDir(name)
+		return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return kindOf(e.Name()) == foreign })
+	}
+	hasTheLog := settings.LogDir != "" && isBelow(settings.LogDir, name)
+	return kindOf(e.Name()) == foreign && !hasTheLog
+}
+
+// HandOver changes the owner of the files that a restore has written into a data directory and into its linked folders.
+// The directory itself gets that owner too, unless the argument 'foreign' names files in it.
+func HandOver(data string, foreign []string, user, group int) error {
+	entries, err := os.ReadDir(data)
+	var names []string
+	if len(foreign) == 0 {
+		names = append(names, resolved(data))
+	}
+	for _, e := range entries {
+		name := filepath.Join(data, e.Name())
+		switch kind := kindOf(e.Name()); {
+		case e.Name() == datadir.RestoringDir:
+			err = errors.Join(err, filepath.WalkDir(name, func(name string, _ fs.DirEntry, err error) error {
+				names = append(names, name)
+				return err
+			}))
+		case e.Name() == "log" || e.Name() == "snap":
+			names = append(names, serverFilesIn(name)...)
+			if !slices.Contains(foreign, e.Name()) {
+				names = append(names, name)
+			}
+		case kind == restoredData || kind == leftover:
+			names = append(names, name)
+		}
+	}
 	for _, folder := range folders(data)[1:] {
-		names = append(names, serverFilesIn(folder)...)
+		names = append(names, resolved(folder))
 		if strings.HasSuffix(folder, string(filepath.Separator)+inLogDir) {
+			names = append(names, resolved(filepath.Dir(folder)))
 			names = append(names, serverFilesIn(filepath.Dir(folder))...) // the log's lock file is there
 		}
 	}
@@ -108,13 +136,9 @@ func HandOver(data string, user, group int) error {
 	return err
 }
 
-// serverFilesIn returns a linked folder and the server's files in it. It leaves out the files of other programs.
-func serverFilesIn(folder string) []string {
-	entries, err := os.ReadDir(folder)
-	if err != nil {
-		return nil // the server reports an unreadable folder when it starts
-	}
-	names := []string{resolved(folder)}
+// serverFilesIn returns the server's files in a folder for the log or the snapshots.
+func serverFilesIn(folder string) (names []string) {
+	entries, _ := os.ReadDir(folder) // the server reports an unreadable folder when it starts
 	for _, e := range entries {
 		if datadir.IsOwn(e.Name()) || e.Name() == "lock" || e.Name() == dirowner.File {
 			names = append(names, filepath.Join(folder, e.Name()))

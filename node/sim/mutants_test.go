@@ -173,7 +173,7 @@ func (m *mutant) detect(t *testing.T) string {
 		}
 		return name + ": " + reason(out)
 	}
-	if regexp.MustCompile(`^\./(client|config|cli|migration)\b`).MatchString(touched[0]) { // the simulator does not run this code
+	if regexp.MustCompile(`^\./(client|config|cli|migration|server)\b`).MatchString(touched[0]) { // the simulator does not run this code
 		return tested("a test", touched...)
 	}
 	if *simulatorFirst {
@@ -206,7 +206,7 @@ func stages(touched []string) [][]string {
 	if inNode {
 		return append(all,
 			[]string{"a test of storage or links", "./node/storage/...", "./node/disk", "./node/peer"},
-			[]string{"a test of servers", "./node", "./migration"})
+			[]string{"a test of servers", "./node", "./migration", "./server"})
 	}
 	return append(all,
 		[]string{"a test of a rule", "./zab", "./election", "./node/replica", "./node/disk", "-skip=RandomWalk"},

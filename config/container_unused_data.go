@@ -194,7 +194,7 @@ func (ch *containerChoice) unusedDirectory(l *layout, dir string) (list unusedLi
 	case err == nil:
 	case l.hasAnyData || ch.isUnrelated(dir, l):
 		list.add(unusedSetting, dir, "this directory cannot be read, and the server uses "+l.data,
-			"if it holds this server's data, stop the server, move "+l.data+" away and correct the permissions")
+			"if it holds this server's data, stop the server, move "+l.data+" aside and correct the permissions")
 	default:
 		list.add(unusedData, "", fmt.Sprintf("%s has no data, and it is unknown whether %s has some: %v", l.data, dir, err),
 			"to use it, correct its permissions"+ignore)

@@ -111,7 +111,7 @@ func (p *Plan) keepMisplacedData() {
 	p.Warnings = append(p.Warnings, config.Problem{
 		Value: c.Data,
 		What:  fmt.Sprintf("the server continues with the data that an earlier version has put in %s, and does not use %s", earlier, meant),
-		Fix:   fmt.Sprintf("name %s in the settings, or move that directory away to use the other one", earlier),
+		Fix:   fmt.Sprintf("name %s in the settings, or move that directory aside to use the other one", earlier),
 	})
 	c.Data = earlier
 	if logs, err := ospath.BelowWorkingDirectory(c.DataLogDir); err == nil && c.DataLogDir != "" {

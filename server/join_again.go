@@ -94,7 +94,7 @@ func (p *Plan) withGuestDirectory(guests []joinedBefore) (*Plan, error) {
 func (p *Plan) warnOfOtherGuests(log zerolog.Logger) {
 	if len(p.displaced) > 0 {
 		log.Warn().Msgf("this server does not use %s, because the cluster has given that number to another server; "+
-			"move the directory away, or a start without a running cluster needs --data", listDirectories(p.displaced))
+			"move the directory aside, or a start without a running cluster needs --data", listDirectories(p.displaced))
 	}
 	if len(p.otherGuests) > 0 {
 		log.Warn().Msgf("this server has joined anew; to choose an earlier one, name its directory with --data: %s",

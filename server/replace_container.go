@@ -72,7 +72,7 @@ func (p *Plan) checkImageLogs() error {
 	for _, dir := range []string{"/datalog", "/var/lib/zookeeper/log"} {
 		if zkscripts.InOwnImage() && hasLogs(dir) && !hasLogs(named) {
 			return fmt.Errorf("ZooKeeper's data was not changed: its log is in %s, but the settings lead to %s; set dataLogDir or "+
-				"ZOO_DATA_LOG_DIR to %[1]s, or move that log away if it is outdated", dir, named)
+				"ZOO_DATA_LOG_DIR to %[1]s, or move that log aside if it is outdated", dir, named)
 		}
 	}
 	return nil

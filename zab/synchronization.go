@@ -169,8 +169,8 @@ func lacksCommitted(after zxid.Zxid) string {
 	return fmt.Sprintf("lacks transactions after %s that were committed, %s", after, copyAdvice)
 }
 
-const copyAdvice = "so an older copy of its data was restored; to keep them, give this server's data directory to " +
-	"'zabkeeper backup restore', otherwise move it aside; 'zabkeeper backup verify' shows the time of its last write"
+const copyAdvice = "so an older copy of its data was restored; if the other servers serve clients, move this server's data aside, " +
+	"and keep it, because only it has those transactions; 'zabkeeper backup verify' shows the time of its last write"
 
 // upToDateLag is how many records a follower may lag when the leader declares it up to date. The follower applies those
 // records before it serves clients (rule catch-up-before-serving).

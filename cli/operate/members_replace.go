@@ -64,7 +64,8 @@ func (f *memberFlags) replace(ctx context.Context, env *cluster.Environment, run
 	}
 	member := &members[i]
 	if successor.Cluster != "" && successor.Cluster != running.Cluster {
-		return fmt.Errorf("the server at %s belongs to another cluster; start it with an empty data directory", address)
+		return fmt.Errorf("the server at %s belongs to another cluster; check the address. "+
+			"Only if that cluster does not need it any more, stop that server, move its data aside, and start it again", address)
 	}
 	if successor.Cluster == "" && inService(leader, member) {
 		return f.stillRuns(member)

@@ -83,7 +83,7 @@ func linkRunsContainer(command string, env *cluster.Environment) (bool, error) {
 		return false, nil
 	}
 	conflict := fmt.Errorf("an earlier version has ignored %s because of the environment (%s), and has kept its data in %s; "+
-		"to use that file, set its dataDir to this directory, or move the data away", zoocfg, strings.Join(containerSigns(), ", "), guessed.Data)
+		"to use that file, set its dataDir to this directory, or move the data aside", zoocfg, strings.Join(containerSigns(), ", "), guessed.Data)
 	if command == "start" || command == "restart" {
 		return false, conflict
 	}

@@ -31,6 +31,9 @@ var (
 	errRolledBack = errors.New("the cluster is behind its own backups, so its servers' disks were set back")
 )
 
+// ifPresentIsUnwanted is the condition of the advice to restore. The folder may be mistyped, or clients may have written since.
+const ifPresentIsUnwanted = "Only if this cluster has no writes that you need"
+
 // Admit checks that a state continues the history of the backups in list. The list must have been read before a quorum
 // confirmed the state. The check matters after a disaster: an empty cluster then answers at the old addresses, and its
 // backups must not be mistaken for the newest ones.
@@ -42,8 +45,8 @@ func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
 	cluster := state.firstProof().cluster
 	own := ofCluster(list, cluster)
 	if len(own) > 0 && !state.Confirmed.IsZero() && state.Zxid < own[0].end {
-		return fmt.Errorf("%w: it is at %s, and %s at %s; restore that backup, or name another folder", errRolledBack, state.Zxid,
-			own[0].Address, own[0].end)
+		return fmt.Errorf("%w: it is at %s, and %s at %s; name another folder. %s, restore that backup",
+			errRolledBack, state.Zxid, own[0].Address, own[0].end, ifPresentIsUnwanted)
 	}
 	history := slices.DeleteFunc(slices.Clone(list), func(backup Kept) bool { return backup.unrelated || backup.cluster == "" })
 	if len(history) == 0 || history[0].cluster == cluster {
@@ -61,7 +64,7 @@ func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
 }
 
 func otherCluster(newest Kept) error {
-	return fmt.Errorf("%w; restore %s first, or name another folder", ErrOtherCluster, newest.Address)
+	return fmt.Errorf("%w; name another folder. %s, restore %s first", ErrOtherCluster, ifPresentIsUnwanted, newest.Address)
 }
 
 // wasRestored reports whether a state was restored from one of these backups of another cluster. A restore keeps the

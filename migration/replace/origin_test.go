@@ -117,7 +117,7 @@ func TestCopyOfFencedFiles(t *testing.T) {
 	restored := stoppedZooKeeper(t, vfs.OS{}, "3.9.6")
 	require.NoError(t, os.Link(opts.fenceFile(), restored.fenceFile()))
 	refusal := restored.Standalone()
-	for _, advice := range []string{"remove " + restored.fenceFile(), "move " + folder(restored.Data) + " away"} {
+	for _, advice := range []string{"remove " + restored.fenceFile(), "move " + folder(restored.Data) + " aside"} {
 		if refusal == nil || !strings.Contains(refusal.Error(), advice) {
 			t.Fatalf("got %v, want a refusal that says: %s", refusal, advice)
 		}

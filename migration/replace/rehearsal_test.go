@@ -112,6 +112,6 @@ func TestFirstSnapshotWithoutItsLog(t *testing.T) {
 	require.ErrorContains(t, err, want)
 	err = opts.Standalone()
 	require.ErrorContains(t, err, want)
-	require.ErrorContains(t, err, "move "+folder(opts.Data)+" away")
+	require.ErrorContains(t, err, "move "+folder(opts.Data)+" aside")
 	require.ErrorContains(t, opts.Ensemble(t.Context(), &Ensemble{}), want)
 }

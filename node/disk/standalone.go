@@ -28,8 +28,10 @@ func (e *UsedError) Error() string {
 		znodes = fmt.Sprintf("%d znodes", e.Znodes)
 	}
 	return fmt.Sprintf("%s has %s that clients wrote while this machine ran alone as server %d, but in the node table it is "+
-		"server %d. To keep them, give this machine the number %d in the node table on all machines; the others then get a copy. "+
-		"To drop them, move the content of %s away, and that of any dataLogDir, but leave myid", e.Dir, znodes, e.Was, e.Is, e.Was, e.Dir)
+		"server %d. If the other servers already serve clients, or you do not need that data, move the content of %s aside, "+
+		"and that of any dataLogDir, but leave myid. "+
+		"Otherwise give this machine the number %d in the node table on all machines; the others then get a copy",
+		e.Dir, znodes, e.Was, e.Is, e.Dir, e.Was)
 }
 
 // checkAlone handles a directory whose server has bootstrapped a cluster on its own, usually because it was started
@@ -56,7 +58,7 @@ func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside st
 		return "", nil
 	case cfg.AwaitsVoters() && alone:
 		return "", fmt.Errorf("%w: %s was restored for server %d, but this is server %d. Correct the number of this server. "+
-			"Or move the directory's content away, and restore again with this server's settings before you start it",
+			"If the restore had the wrong number, move the directory's content aside, and restore again with this server's settings before you start it",
 			datadir.ErrWrongServer, d.opt.Dir, owner, d.opt.Server)
 	case !unused && znodes > 0:
 		return "", &UsedError{Dir: d.opt.Dir, Znodes: znodes, Was: owner, Is: d.opt.Server}

@@ -122,5 +122,7 @@ func (e *Engine) whyAwaitingVoters() string {
 	if request := e.replica.Core().TableRequest(); request != nil && len(request.Awaits) > 0 {
 		awaited = formatServers(request.Awaits)
 	}
-	return "the restored data has only one vote; waiting for " + awaited + " to start with the same node table and without data"
+	return "the restored data has only one vote; waiting for " + awaited + " to start with the same node table. " +
+		"If the other servers still serve clients, leave them alone, and move this server's data aside. " +
+		"Otherwise they can join once their old data is moved aside, which gives up its later writes"
 }

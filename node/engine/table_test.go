@@ -30,7 +30,8 @@ func TestTableRequestsAreDescribed(t *testing.T) {
 		{zab.TableRequest{Adds: []zxid.ServerID{4}, Changes: []zxid.ServerID{2}, Awaits: []zxid.ServerID{4}}, true,
 			"this server's node table also has server 4, has another row for server 2; waiting for server 4 to run with the same table and catch up"},
 		{zab.TableRequest{Removes: []zxid.ServerID{2, 3}, Elsewhere: []zxid.ServerID{2, 3}, TooFew: true}, true,
-			"this server's node table lacks servers 2, 3; a table cannot remove half of the votes or more: use 'zabkeeper node remove', or restore a backup if those servers are lost"},
+			"this server's node table lacks servers 2, 3; a table cannot remove half of the votes or more: use 'zabkeeper node remove'; " +
+				"if those servers are lost for good, start a new cluster from the newest data directory"},
 	} {
 		if got := describeTable(&test.r, test.leads); got != test.want {
 			t.Errorf("%+v: %s", test.r, got)

@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: "The trees differ, and that of {{ $labels.instance }} has no majority"
           code: trees_differ
-          description: "If 'zabkeeper status' names a majority, stop the server that differs, move its data away once the others have a leader, and start it. Otherwise stop no server."
+          description: "If 'zabkeeper status' names a majority, stop the server that differs, move its data aside once the others have a leader, and start it. Otherwise stop no server."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#the-trees-differ
       - alert: ZabkeeperRulesDiffer
         # Only a server with access rules has the metric. If their fingerprints differ, the alert fires for each, with that label.

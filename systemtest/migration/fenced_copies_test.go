@@ -44,7 +44,7 @@ func TestFencedCopiesStartNoCluster(t *testing.T) {
 	processes.KillTogether(cluster.Servers...)
 	for _, s := range cluster.Servers {
 		folder := filepath.Join(s.Data, "version-2")
-		if advice := "move " + folder + " away"; !strings.Contains(s.ReadLog(), advice) {
+		if advice := "move " + folder + " aside"; !strings.Contains(s.ReadLog(), advice) {
 			t.Errorf("the log of server %d does not say: %s", s.ID, advice)
 		}
 		require.NoError(t, os.RemoveAll(folder))

@@ -56,7 +56,8 @@ const (
 
 // TooFewStay explains why a node table that removes too many voters can never take effect. Both the servers and the
 // preview of a change report it.
-const TooFewStay = "a table cannot remove half of the votes or more: use 'zabkeeper node remove', or restore a backup if those servers are lost"
+const TooFewStay = "a table cannot remove half of the votes or more: use 'zabkeeper node remove'; " +
+	"if those servers are lost for good, start a new cluster from the newest data directory"
 
 // Severity says how soon an operator must act.
 type Severity string
@@ -85,7 +86,10 @@ var Catalogue = []Entry{
 	{DiskStuck, Critical, "a-disk-is-stuck", "A disk is stuck.",
 		"Look for I/O errors in dmesg, and for a frozen or detached volume. Stop no other server until the disk works."},
 	{VotersMissing, Critical, "a-server-does-not-serve-clients", "The restored cluster serves no clients until all its voters have the data.",
-		"Start the other voters with the same node table and empty data directories. If one is lost, delete its row everywhere, and restart the servers."},
+		"If the other servers still serve clients, leave them alone: stop the restored server, move its data aside, and start it. " +
+			"Otherwise start the missing voters with the same node table. " +
+			"If one of them has old data, and you accept losing its later writes, move that data aside first. " +
+			"If one is lost, delete its row everywhere, and restart the servers."},
 	{NoLeader, Critical, "there-is-no-leader", "There is no leader, so nothing can be written.",
 		"Start the servers that are stopped, and check that they reach each other. Never wipe a data directory now."},
 	{WritesWait, Critical, "a-disk-is-stuck", "Writes are not being committed.",
@@ -97,7 +101,7 @@ var Catalogue = []Entry{
 	{TwoClusters, Critical, "a-server-does-not-serve-clients", "The servers belong to different clusters, so their clients see different trees.",
 		"Check the node table and the data directory with which each server was started. Stop the one that does not belong."},
 	{TreesDiffer, Critical, "the-trees-differ", "The servers have different trees, so their clients get different answers.",
-		"If 'zabkeeper status' names a majority, stop the server that differs, move its data away once the others have a leader, and start it. Otherwise stop no server."},
+		"If 'zabkeeper status' names a majority, stop the server that differs, move its data aside once the others have a leader, and start it. Otherwise stop no server."},
 	{TreeIncomplete, Critical, "a-server-does-not-serve-clients", "The tree is incomplete, so clients cannot use it.",
 		"Wait for the import, restore or copy that is replacing the tree. If it was interrupted, run it again."},
 

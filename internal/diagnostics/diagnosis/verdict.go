@@ -55,6 +55,9 @@ func Diagnose(servers []Server) Verdict {
 	for i := range servers {
 		s := &servers[i]
 		for _, f := range serverFindings(s, leader) {
+			if f.Code == VotersMissing {
+				f = besideServingCluster(f, s, servers)
+			}
 			f.Server = s.Number
 			f.Address = s.Address
 			findings = append(findings, f)
@@ -152,11 +155,6 @@ func noLeaderFindings(servers []Server) []Finding {
 	}
 	evidence := fmt.Sprintf("%d of %s answered, and none of them has a leader", answered, wording.Plural(len(servers), "server"))
 	return []Finding{Find(NoLeader, evidence)}
-}
-
-// AwaitsVoters reports whether the server belongs to a restored cluster that has a leader, but serves no clients yet.
-func (s *Server) AwaitsVoters() bool {
-	return slices.ContainsFunc(s.observations(), func(o Observation) bool { return o.Code == VotersMissing })
 }
 
 // serverFindings returns the problems of one server. It adds the leader's doubt about the server only if the server's

@@ -78,7 +78,7 @@ func explainFile(err error, file *fs.PathError) string {
 		return fmt.Sprintf("the file system of %s has no locks, which keep two servers from using one directory; use a local disk, or mount "+
 			"NFS with its lock service", filepath.Dir(file.Path))
 	case errno.NotADirectory(err):
-		return fmt.Sprintf("%s cannot be opened, because there is a file where a directory must be; move it away, or choose another directory",
+		return fmt.Sprintf("%s cannot be opened, because there is a file where a directory must be; move it aside, or choose another directory",
 			file.Path)
 	}
 	return ""

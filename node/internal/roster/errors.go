@@ -29,9 +29,8 @@ func (e *StrangerError) Error() string {
 		e.Server, e.Cluster)
 }
 
-// RivalError stops a server that has bootstrapped a cluster alone, after another server of its node table did the same.
-// It means that clients have written to both servers, because a data directory to which no client had written would
-// have been set aside.
+// RivalError stops a server that has bootstrapped a cluster alone, while another server of its node table belongs to another
+// cluster. Clients have written to this server, because its data directory would otherwise have been set aside.
 type RivalError struct {
 	Server zxid.ServerID // the other one
 	// These fields describe this server's data, for the message.
@@ -40,9 +39,10 @@ type RivalError struct {
 }
 
 func (e *RivalError) Error() string {
-	return fmt.Sprintf("this server and server %d have run alone, and clients have written to both, so they belong to different "+
-		"clusters. To keep the data of this one (znodes: %d), stop server %d and move the content of its data directory away. To drop it, "+
-		"move the content of %s away", e.Server, e.Znodes, e.Server, e.Dir)
+	return fmt.Sprintf("this server has run alone, and clients have written to it (znodes: %[2]d), but server %[1]d belongs to another cluster. "+
+		"If that one serves clients together with others, or has the data that you need, leave it alone, and move the content of %[3]s aside. "+
+		"Only if server %[1]d has run alone too, and you do not need its data, stop it, and move its data aside instead",
+		e.Server, e.Znodes, e.Dir)
 }
 
 // OlderCopyError refuses a member whose data directory was replaced by an older copy.

@@ -179,7 +179,8 @@ func (d *Dir) readMeta(open func(name string) (vfs.File, error)) (inSync bool, e
 // WrongServer returns the error for a server that must not use this directory.
 func (d *Dir) WrongServer(id zxid.ServerID) error {
 	return fmt.Errorf("%w: %s belongs to server %d, but this is server %d; correct the server number "+
-		"or the directory, or move its content aside; 'zabkeeper backup verify %[2]s' shows the time of its last write",
+		"or the directory. Only if the other servers serve clients, or this data is not needed, move its content aside; "+
+		"'zabkeeper backup verify %[2]s' shows the time of its last write",
 		ErrWrongServer, d.dir, d.Identity().Server, id)
 }
 
@@ -190,7 +191,7 @@ func identityLost(file, reason string) error {
 // StartAgain returns advice for an error message: what to do with a directory whose server cannot continue. Emptying it is
 // safe only if the other servers form a majority.
 func StartAgain(dir string) string {
-	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s away, and that of any "+
+	return fmt.Sprintf("if 'zabkeeper status' shows that the other servers have a leader, move the content of %s aside, and that of any "+
 		"dataLogDir, but leave myid, and start the server "+
 		"with the empty directory: it gets a new copy; otherwise keep the content, and save its data with "+
 		"'zabkeeper backup restore --salvage'. Delete nothing: 'zabkeeper backup verify %[1]s' shows its last readable write, "+

@@ -88,7 +88,7 @@ func (s *search) sharedWith(owner, name string) error {
 // command only if that command loses no write.
 func (s *search) twoLogs(how string) error {
 	linked, named := resolved(s.link), s.wanted()
-	advice := "move the first one away"
+	advice := "move the first one aside"
 	if s.end(named).Err != nil || s.isUsedByAnother(named) {
 		advice = "use the data directory with which it ran last"
 	} else if !s.end(linked).Contradicts(s.end(named)) {

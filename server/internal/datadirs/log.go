@@ -128,7 +128,7 @@ func (s *search) chooseNewLog(wanted string) error {
 		// Refuse before the link is created. If the server linked to this old log, it would do so again at every start,
 		// however often the operator emptied the data directory.
 		return fmt.Errorf("%s has the log of a server, but %s has none of that server's other data. If that is a disk of its own, "+
-			"mount it. To start without the data, move the content of %s away, too, and keep it: it may be the only copy of some writes. "+
+			"mount it. To start without the data, move the content of %s aside, too, and keep it: it may be the only copy of some writes. "+
 			"The old data can be read once its link 'log' leads there",
 			wanted, s.Data, s.LogDir)
 	}

@@ -117,7 +117,7 @@ func TestLogWithoutItsDataDirectory(t *testing.T) {
 	require.NoError(t, os.MkdirAll(own+"/log", 0o750))
 	require.NoError(t, os.WriteFile(own+"/log/log.0000000100000000", nil, 0o600))
 	_, err := open(s)
-	require.ErrorContains(t, err, "move the content of "+s.LogDir+" away")
+	require.ErrorContains(t, err, "move the content of "+s.LogDir+" aside")
 	require.NoError(t, os.RemoveAll(own))
 	_, err = open(s)
 	require.NoError(t, err, "after following the advice")

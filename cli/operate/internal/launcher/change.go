@@ -187,6 +187,6 @@ func (s *subject) checkOneMachine(ctx context.Context, voters []voter) error {
 	}
 	return fmt.Errorf("the cluster in %s cannot follow %s, because too few of its voters would keep their data.\n"+
 		"This script moves znodes to a new cluster only if both clusters are entirely on this machine.\n"+
-		"Change fewer rows at a time. To start afresh, run kill.sh, and then move that directory away or name another DATA_DIR",
+		"Change fewer rows at a time. To start afresh, run kill.sh, and then move that directory aside or name another DATA_DIR",
 		s.data, s.table.Name)
 }

@@ -77,7 +77,7 @@ func commonCluster(dirs []directory) (clusterID, error) {
 			first = dir
 		}
 		if dir.cluster != noCluster && dir.cluster != first.cluster {
-			return noCluster, fmt.Errorf("%s and %s belong to different clusters; move one cluster's directories away, "+
+			return noCluster, fmt.Errorf("%s and %s belong to different clusters; move one cluster's directories aside, "+
 				"or name another DATA_DIR", first.path, dir.path)
 		}
 	}
@@ -116,7 +116,7 @@ func readNewest(dirs []directory) (newest content, unreadable error) {
 		case errors.Is(err, fs.ErrNotExist): // it has no state yet
 		case err != nil:
 			unreadable = errors.Join(unreadable,
-				fmt.Errorf("%w\ncannot read %s; to go on with the data of the other servers, move it away", err, dir.path))
+				fmt.Errorf("%w\ncannot read %s; to go on with the data of the other servers, move it aside", err, dir.path))
 		case state.Zxid > newest.zxid:
 			newest = content{
 				name:          dir.name,

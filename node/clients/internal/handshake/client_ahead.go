@@ -29,8 +29,8 @@ func (a *Admitter) isAhead(seen zxid.Zxid, who *identity.Client) bool {
 		a.log.Count(clientlog.ClientAhead)
 		return true
 	}
-	cause := fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the cluster has lost data: "+
-		"see 'zabkeeper backup restore --help'", seen, applied)
+	cause := fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the client comes from "+
+		"another cluster, or this cluster has lost data: restart the client, or see 'zabkeeper backup restore --help'", seen, applied)
 	who.Refuse(clientlog.ClientAhead, clientlog.Details{Cause: cause})
 	return true
 }

@@ -37,7 +37,13 @@ func TestRequestsBecomeSpansAndDurations(t *testing.T) {
 	spans := recorder.Ended()
 	require.NotEmpty(t, spans)
 	assert.Equal(t, trace.Status{Code: codes.Error, Description: "node does not exist"}, spans[0].Status())
-	assert.Contains(t, spans[0].Attributes(), attribute.String("znode", "/missing"))
+	failedGet := []attribute.KeyValue{
+		attribute.String("db.system.name", "zookeeper"),
+		attribute.String("db.operation.name", "get"),
+		attribute.String("db.response.status_code", "-101"),
+		attribute.String("error.type", "-101"),
+	}
+	assert.ElementsMatch(t, append(failedGet, attribute.String("znode", "/missing")), spans[0].Attributes())
 	var names []string
 	for _, span := range spans {
 		names = append(names, span.Name())
@@ -50,6 +56,13 @@ func TestRequestsBecomeSpansAndDurations(t *testing.T) {
 	var measured uint64
 	for _, point := range collected.ScopeMetrics[0].Metrics[0].Data.(metricdata.Histogram[float64]).DataPoints {
 		measured += point.Count
+		assert.True(t, point.Attributes.HasValue("db.system.name"))
+		switch operation, _ := point.Attributes.Value("db.operation.name"); operation.AsString() {
+		case "get":
+			assert.ElementsMatch(t, failedGet, point.Attributes.ToSlice())
+		case "close":
+			assert.False(t, point.Attributes.HasValue("error.type"))
+		}
 	}
 	assert.EqualValues(t, len(spans), measured)
 }

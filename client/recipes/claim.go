@@ -27,6 +27,9 @@ var errClaimEnded = errors.New("the claim has ended already, by Release or by an
 //
 // Ack always ends the claim. After an error, the entry goes to the next worker, unless the error is ErrUnknown: then the entry
 // may also have been removed. After a success, further calls of Ack and Release do nothing.
+//
+// Ack creates a marker, from which it learns the outcome after a lost reply. If a quota or missing rights forbid the marker,
+// Ack does without one. A lost reply then ends in ErrUnknown, unless the claim still exists.
 func (c *Claim) Ack(ctx context.Context) error {
 	err := c.acknowledge(ctx)
 	c.release().awaitBriefly()
@@ -196,11 +199,38 @@ func (z *claimZnode) ifOwn(ctx context.Context, write func(guard func(*client.Op
 
 // removeWithEntry deletes the znode and its entry together, exactly once.
 func (z *claimZnode) removeWithEntry(ctx context.Context) error {
-	return z.ifOwn(ctx, func(guard func(*client.Ops) *client.Ops) error {
-		return newOnce(z.c, wire.Parent(z.entry)).do(ctx, func(ops *client.Ops) {
-			guard(ops).Delete(z.entry, client.AnyVersion).Delete(z.path, client.AnyVersion)
+	write := newOnce(z.c, wire.Parent(z.entry))
+	err := z.ifOwn(ctx, func(guard func(*client.Ops) *client.Ops) error {
+		return write.do(ctx, func(ops *client.Ops) { z.deleteBoth(guard(ops)) })
+	})
+	// A queue must be able to shrink, even if it has no room to grow.
+	if err != nil && write.markerRefused {
+		return z.removeWithoutMarker(ctx, write.replyLost)
+	}
+	return err
+}
+
+func (z *claimZnode) deleteBoth(ops *client.Ops) *client.Ops {
+	return ops.Delete(z.entry, client.AnyVersion).Delete(z.path, client.AnyVersion)
+}
+
+// removeWithoutMarker is removeWithEntry for a queue that refuses markers. If the claim still exists after a lost reply, the
+// deletion has not happened, and is sent again. If it is gone, nothing tells who has deleted it, so the error is ErrUnknown.
+func (z *claimZnode) removeWithoutMarker(ctx context.Context, replyLost bool) error {
+	err := retryWhileUnknown(func() error {
+		return z.ifOwn(ctx, func(guard func(*client.Ops) *client.Ops) error {
+			_, err := z.c.Multi(ctx, z.deleteBoth(guard(new(client.Ops))))
+			replyLost = replyLost || err != nil && mayHaveHappened(err)
+			return err
 		})
 	})
+	switch {
+	case err == nil || !replyLost:
+		return err
+	case isGone(err):
+		return fmt.Errorf("%w: the reply to the acknowledgement of %s was lost, and its claim is gone", ErrUnknown, z.entry)
+	}
+	return fmt.Errorf("%w: %w", ErrUnknown, clearNotSent(err, true))
 }
 
 // remove deletes the znode if it belongs to this attempt. After a lost reply it checks the owner again, because the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -25,6 +26,10 @@ type once struct {
 	c      *client.Client
 	dir    string
 	marker string
+
+	// What the last call of do has met:
+	replyLost     bool // the reply to an attempt was lost
+	markerRefused bool // the last attempt had no room in a quota for the marker, or no right to create it
 }
 
 func newOnce(c *client.Client, path string) *once {
@@ -35,8 +40,8 @@ func newOnce(c *client.Client, path string) *once {
 // do carries out the operations that the function 'add' appends. If they fail, the caller may call this method again
 // with different operations.
 func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
-	outcomeUnknown := false // the reply to an attempt was lost
-	createDir := false      // the last attempt has found that the markers' parent is missing
+	o.replyLost = false
+	createDir := false // the last attempt has found that the markers' parent is missing
 	for {
 		ops := new(client.Ops)
 		if createDir {
@@ -46,22 +51,28 @@ func (o *once) do(ctx context.Context, add func(*client.Ops)) error {
 		add(ops.Create(o.marker, nil, client.CreateOptions{Mode: client.ModeEphemeral}))
 		results, err := o.c.Multi(ctx, ops)
 		failedWith := func(i int, code error) bool { return len(results) > i && errors.Is(results[i].Err, code) }
+		failed := slices.IndexFunc(results, func(r client.Result) bool { return lacksRoomOrRights(r.Err) })
+		o.markerRefused = lacksRoomOrRights(err) && failed <= marker // -1 if the server names no operation
 		switch {
 		case err == nil, failedWith(marker, client.ErrNodeExists): // this attempt or an earlier one has succeeded
 			o.removeMarker(ctx)
 			return nil
 		case isConnectionError(err):
-			outcomeUnknown = true
+			o.replyLost = true
 		case failedWith(marker, client.ErrNoNode):
 			createDir = true
 		case createDir && failedWith(0, client.ErrNodeExists): // another client was faster
 			createDir = false
-		case outcomeUnknown && refusedAsWhole(results, err), results == nil && mayHaveHappened(err):
+		case o.replyLost && refusedAsWhole(results, err), results == nil && mayHaveHappened(err):
 			return o.resolveOutcome(ctx, clearNotSent(err, true))
 		default:
 			return err
 		}
 	}
+}
+
+func lacksRoomOrRights(err error) bool {
+	return errors.Is(err, client.ErrQuotaExceeded) || errors.Is(err, client.ErrNoAuth)
 }
 
 // refusedAsWhole reports whether the server refused a multi without evaluating its operations. At a limit, the server

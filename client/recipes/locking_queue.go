@@ -3,13 +3,19 @@ package recipes
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
 // LockingQueue is a priority queue with acknowledgement. Take claims an entry, which stays in the queue until its worker
-// acknowledges it. It delivers entries in the order of Queue, and shares a queue with kazoo's LockingQueue.
+// acknowledges it. It shares a queue with kazoo's LockingQueue.
+//
+// Order: while no workers compete, entries are delivered in the order of Queue. Otherwise the order within a priority is
+// approximate. But Take never passes over a better priority that it has listed, and no entry starves within its priority.
 //
 // Guarantees: if Put returned nil, the entry is in the queue once, and stays there until a worker acknowledges it. An entry has
 // at most one claim at a time. If the claim is released or its session ends, the entry goes to the next worker. So each entry is
@@ -21,7 +27,8 @@ import (
 // depend on who created the znode.
 //
 // The znodes "entries" and "taken" below the queue's path are persistent and never removed, because kazoo creates them
-// only once.
+// only once. Put and Ack create markers below "entries-__once__". A hard quota belongs on "entries", because a claim needs
+// room too.
 type LockingQueue struct {
 	c       *client.Client
 	entries *Queue
@@ -48,28 +55,55 @@ func (q *LockingQueue) Len(ctx context.Context) (int, error) { return q.entries.
 
 // Take claims the first entry that has no claim. If there is none, it waits until ctx ends. The claim does not depend on ctx.
 // End every claim with Ack or Release.
+//
+// If another worker claims that entry first, Take may pass over free entries of the same priority. If there are too few
+// entries for the competing workers, it also pauses before its next attempt, for half a second at most.
 func (q *LockingQueue) Take(ctx context.Context) (claim *Claim, err error) {
 	err = retryInNewSession(ctx, q.c, func(ctx context.Context) (err error) {
-		for {
-			if claim, err = q.claimFirstFree(ctx); !errors.Is(err, ErrTaken) {
-				return err
-			}
-			if err := q.awaitFreeEntry(ctx); err != nil {
-				return err
-			}
-		}
+		claim, err = q.take(ctx)
+		return err
 	})
 	return claim, err
 }
 
-// claimFirstFree returns ErrTaken if no entry is free. It lists the entries in pages, because a queue can be very long.
-func (q *LockingQueue) claimFirstFree(ctx context.Context) (*Claim, error) {
-	for after := ""; ; {
-		page, err := q.entries.list(ctx, after)
+func (q *LockingQueue) take(ctx context.Context) (*Claim, error) {
+	var rivals contention
+	for {
+		began := time.Now()
+		taken, err := children(ctx, q.c, q.taken)
 		if err != nil {
 			return nil, err
 		}
-		taken, err := children(ctx, q.c, q.taken)
+		free, err := q.firstFree(ctx, taken, rivals.window())
+		if err != nil {
+			return nil, err
+		}
+		var pause time.Duration
+		if len(free) == 0 {
+			if err := q.awaitFreeEntry(ctx); err != nil {
+				return nil, err
+			}
+			pause = rivals.wake()
+		} else {
+			if claim, err := q.claim(ctx, free[rand.N(len(free))]); !errors.Is(err, ErrTaken) {
+				return claim, err
+			}
+			pause = rivals.lose(len(free), len(taken), time.Since(began))
+		}
+		if pause > 0 {
+			if err := sleep(ctx, pause); err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
+// firstFree returns the first entries that are not in the sorted list 'taken'. There are at most n, and all have the
+// same priority. It lists only the head of the queue, which can be very long.
+func (q *LockingQueue) firstFree(ctx context.Context, taken []string, n int) (free []string, _ error) {
+	// One page is enough, unless the server shortens it.
+	for after := ""; ; {
+		page, err := q.entries.list(ctx, after, len(taken)+n)
 		if err != nil {
 			return nil, err
 		}
@@ -78,14 +112,23 @@ func (q *LockingQueue) claimFirstFree(ctx context.Context) (*Claim, error) {
 			if !isFree(entry.Name, taken) {
 				continue
 			}
-			if claim, err := q.claim(ctx, entry.Name); !errors.Is(err, ErrTaken) {
-				return claim, err
+			if len(free) > 0 && priorityOf(entry.Name) != priorityOf(free[0]) {
+				return free, nil
+			}
+			if free = append(free, entry.Name); len(free) == n {
+				return free, nil
 			}
 		}
 		if !page.More {
-			return nil, ErrTaken
+			return free, nil
 		}
 	}
+}
+
+// priorityOf returns the digits of the priority in an entry's name.
+func priorityOf(name string) string {
+	priority, _, _ := strings.Cut(strings.TrimPrefix(name, entryPrefix), "-")
+	return priority
 }
 
 // isFree reports whether name is an entry without a claim. The list 'taken' must be sorted.

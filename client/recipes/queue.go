@@ -62,7 +62,7 @@ const takePage = 64
 
 func (q *Queue) take(ctx context.Context) ([]byte, error) {
 	for {
-		page, err := q.list(ctx, "")
+		page, err := q.list(ctx, "", takePage)
 		if err != nil {
 			return nil, err
 		}
@@ -80,9 +80,9 @@ func (q *Queue) take(ctx context.Context) ([]byte, error) {
 }
 
 // list returns a page of the entries that sort after the given name. They are sorted by priority, and then by number.
-func (q *Queue) list(ctx context.Context, after string) (page client.Page, err error) {
+func (q *Queue) list(ctx context.Context, after string, limit int) (page client.Page, err error) {
 	err = retryWhileUnknown(func() error {
-		page, err = q.c.ListPage(ctx, q.path, client.PageOptions{Prefix: entryPrefix, After: after, Limit: takePage})
+		page, err = q.c.ListPage(ctx, q.path, client.PageOptions{Prefix: entryPrefix, After: after, Limit: limit})
 		return err
 	})
 	if errors.Is(err, client.ErrNoNode) {

@@ -11,10 +11,6 @@ import (
 
 // TestMain is also the main function of worker processes.
 func TestMain(m *testing.M) {
-	if os.Getenv(workerQueue) != "" {
-		workOnQueue()
-		return
-	}
 	if os.Getenv(workerServers) != "" {
 		work()
 		return

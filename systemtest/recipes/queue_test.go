@@ -2,10 +2,11 @@ package recipes_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,50 +20,40 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/timeouts"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// workerQueue, if set, makes a worker take entries from the queue at its path. The worker stops itself with SIGSTOP when it
-// has claimed an entry with this value as its data.
-const workerQueue = "RECIPES_WORKER_QUEUE"
+// firstWithQueue is the first release with a LockingQueue. Its workers all try the first free entry.
+const firstWithQueue = "0.14.0"
 
-// workOnQueue is the main function of such a worker. It prints each step with the entry's data and the claim's token.
-func workOnQueue() {
-	ctx := context.Background()
-	session, err := client.DialService(ctx, client.Options{
-		Servers:        []string{os.Getenv(workerServers)},
-		SessionTimeout: sessionTimeout,
-		OnState:        func(client.StateChange) {},
-	})
-	queue := recipes.NewLockingQueue(session, os.Getenv(workerPath))
-	for err == nil || errors.Is(err, recipes.ErrSilence) {
-		var claim *recipes.Claim
-		if claim, err = queue.Take(ctx); err != nil {
-			continue
-		}
-		step := func(name string) { phase(fmt.Sprintf("%s %s %d", name, claim.Data, claim.Token())) }
-		step("took")
-		if string(claim.Data) == os.Getenv(workerQueue) {
-			_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
-		}
-		time.Sleep(20 * time.Millisecond) // the work
-		step("done")
-		switch err = claim.Ack(ctx); {
-		case err == nil:
-			step("acknowledged")
-		case errors.Is(err, recipes.ErrLost):
-			step("lost")
-			err = nil
-		case errors.Is(err, recipes.ErrUnknown):
-			err = nil
-		}
+// libraryFiles matches all that a program needs to import the client and its recipes.
+var libraryFiles = regexp.MustCompile(`^(go\.(mod|sum)|(client|wire|internal)/.*\.go)$`)
+
+// buildWithBothLibraries builds a program of testdata with today's library, and with that of firstWithQueue.
+func buildWithBothLibraries(t testing.TB, name string) (todays, released string) {
+	t.Helper()
+	dir := t.TempDir()
+	source, err := os.ReadFile(filepath.Join("testdata", name, "main.go"))
+	require.NoError(t, err)
+	files := releases.Files(t, firstWithQueue, libraryFiles)
+	files["main.go"] = string(source)
+	for file, text := range files {
+		file = filepath.Join(dir, file)
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
 	}
-	fmt.Println("error", err)
-	os.Exit(1)
+	build := func(folder, program string) string {
+		program = filepath.Join(dir, program)
+		out, err := exec.CommandContext(t.Context(), "go", "build", "-C", folder, "-trimpath", "-o", program).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return program
+	}
+	return build(filepath.Join("testdata", name), "todays"), build(dir, "released")
 }
 
-// kazooWorker prints the same steps. After any trouble it starts over with a new session, because its queue does not track
+// kazooWorker prints the same steps as testdata/queueworker. After any trouble it starts over with a new session, because its queue does not track
 // the connection.
 const kazooWorker = `
 import logging, sys, time
@@ -109,18 +100,19 @@ func steps(name string, workers ...*worker) map[string][]int64 {
 	return tokens
 }
 
-// TestQueueWithKazoo kills and pauses workers and servers, while Go and kazoo workers share one queue. Every entry must be
-// done, and a Go worker may acknowledge only the last claim on an entry.
+// TestQueueWithKazoo kills and pauses workers and servers, while Go workers of two versions and kazoo workers share one queue.
+// Every entry must be done, and a Go worker may acknowledge only the last claim on an entry.
 func TestQueueWithKazoo(t *testing.T) {
 	t.Parallel()
 	const path = "/jobs"
 	python := processes.NeedPython(t, "kazoo")
+	todays, released := buildWithBothLibraries(t, "queueworker")
 	cluster := processes.NewWith(t, 3, timeouts.Real)
 	session := processes.Connect(t, client.Options{Servers: cluster.Addresses(), SessionTimeout: 40 * time.Second, RetryReads: true})
 	queue := recipes.NewLockingQueue(session, path)
 	var all []*worker
-	startGo := func(pauseAt string) *worker {
-		all = append(all, startWorker(t, cluster, path, workerQueue+"="+pauseAt))
+	startGo := func(program, pauseAt string) *worker {
+		all = append(all, startProcess(t, exec.Command(program, strings.Join(cluster.Addresses(), ","), path, pauseAt)))
 		return all[len(all)-1]
 	}
 	startPython := func() *worker {
@@ -130,7 +122,7 @@ func TestQueueWithKazoo(t *testing.T) {
 
 	// A worker is paused with a claim, until a kazoo worker has done its entry.
 	require.NoError(t, queue.Put(t.Context(), []byte("first"), recipes.DefaultPriority))
-	goWorker := startGo("first")
+	goWorker := startGo(todays, "first")
 	goWorker.await("took first")
 	pythonWorker := startPython()
 	pythonWorker.await("done first")
@@ -143,17 +135,20 @@ func TestQueueWithKazoo(t *testing.T) {
 	defer producer.Wait()
 	defer stopProducing()
 	producer.Go(func() {
-		for tick := time.Tick(25 * time.Millisecond); producing.Err() == nil; <-tick {
-			data := fmt.Sprint("job-", len(put))
-			if !assert.NoError(t, queue.Put(t.Context(), []byte(data), len(put)%3)) {
-				return
+		// The entries come in bursts, so that the queue is by turns idle and too long for the workers.
+		for tick := time.Tick(250 * time.Millisecond); producing.Err() == nil; <-tick {
+			for range 12 {
+				data := fmt.Sprint("job-", len(put))
+				if !assert.NoError(t, queue.Put(t.Context(), []byte(data), len(put)%3)) {
+					return
+				}
+				put = append(put, data)
 			}
-			put = append(put, data)
 		}
 	})
-	steady := startGo("never")
+	steady, oldWorker := startGo(todays, "never"), startGo(released, "never")
 	awaitProgress := func(after string) {
-		for _, w := range []*worker{goWorker, pythonWorker} {
+		for _, w := range []*worker{goWorker, oldWorker, pythonWorker} {
 			before := len(steps("done", w))
 			processes.Eventually(t, "a worker goes on after "+after, func() bool {
 				return !w.hasPrinted("error") && len(steps("done", w)) > before+2
@@ -163,8 +158,9 @@ func TestQueueWithKazoo(t *testing.T) {
 	for range max(1, *roundsFlag/6) {
 		awaitProgress("the start")
 		goWorker.kill()
+		oldWorker.kill()
 		pythonWorker.kill()
-		goWorker, pythonWorker = startGo("never"), startPython()
+		goWorker, oldWorker, pythonWorker = startGo(todays, "never"), startGo(released, "never"), startPython()
 		awaitProgress("killed workers")
 
 		leader := cluster.AwaitLeader()
@@ -176,10 +172,12 @@ func TestQueueWithKazoo(t *testing.T) {
 		leader = cluster.AwaitLeader()
 		leader.Signal(syscall.SIGSTOP)
 		goWorker.signal(syscall.SIGSTOP)
+		oldWorker.signal(syscall.SIGSTOP)
 		pythonWorker.signal(syscall.SIGSTOP)
 		time.Sleep(sessionTimeout + 2*time.Second) // the length of the pause
 		leader.Signal(syscall.SIGCONT)
 		goWorker.signal(syscall.SIGCONT)
+		oldWorker.signal(syscall.SIGCONT)
 		pythonWorker.signal(syscall.SIGCONT)
 		awaitProgress("a pause")
 		cluster.AwaitServing(cluster.Servers...)
@@ -205,4 +203,34 @@ func TestQueueWithKazoo(t *testing.T) {
 		repeated += len(took[data]) - 1
 	}
 	t.Logf("%d entries, %d acknowledged by Go workers, %d further claims", len(put), len(acknowledged), repeated)
+}
+
+// TestQueueAtItsQuotaCanBeDrained fills a queue until Put is refused. The quota is on the whole queue, or where the manual advises.
+func TestQueueAtItsQuotaCanBeDrained(t *testing.T) {
+	t.Parallel()
+	cluster := processes.NewWith(t, 1, "enforce_quota = true\n")
+	session := cluster.Connect(t)
+	for path, limited := range map[string]string{"/whole": "/whole", "/advised": "/advised/entries"} {
+		require.NoError(t, session.EnsurePath(t.Context(), path+"/entries"))
+		require.NoError(t, session.EnsurePath(t.Context(), path+"/taken"))
+		processes.Must(t, processes.Binary, "setquota", "--server", cluster.Addresses()[0], "-N", "20", limited)
+		queue := recipes.NewLockingQueue(session, path)
+		entries := 0
+		for ; entries < 100; entries++ {
+			if err := queue.Put(t.Context(), []byte(fmt.Sprint(entries)), recipes.DefaultPriority); err != nil {
+				require.ErrorIs(t, err, client.ErrQuotaExceeded)
+				break
+			}
+		}
+		require.InDelta(t, 17, entries, 3, path)
+		for i := range entries {
+			claim, err := queue.Take(t.Context())
+			require.NoError(t, err, path)
+			require.Equal(t, fmt.Sprint(i), string(claim.Data))
+			require.NoError(t, claim.Ack(t.Context()), path)
+		}
+		left, err := queue.Len(t.Context())
+		require.NoError(t, err)
+		require.Zero(t, left, path)
+	}
 }

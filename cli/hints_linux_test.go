@@ -2,12 +2,17 @@ package cli
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
@@ -28,4 +33,20 @@ func TestOnlyATerminalGetsTheHintOnQuotas(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, hints, strings.Contains(first, "enforce_quota"), "%s: %s", line, first)
 	}
+}
+
+func TestWatchTellsATerminalThatItLeavesOutChildren(t *testing.T) {
+	at := embedded.Start(t)
+	user, program := openTerminal(t)
+	streams := console.Streams{Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: program}
+	root := newRootCommand(&cluster.Environment{Streams: streams, Cluster: &cluster.Flags{Isolated: true}})
+	root.SetArgs([]string{"watch", "--server", at, "/members"})
+	ctx, stop := context.WithCancel(t.Context())
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	defer stop()
+	watcher.Go(func() { assert.NoError(t, root.ExecuteContext(ctx)) })
+	first, err := bufio.NewReader(user).ReadString('\n')
+	require.NoError(t, err)
+	require.Equal(t, "watching /members, but not its children; for those, add -r\r\n", first)
 }

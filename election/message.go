@@ -94,6 +94,8 @@ type Message struct {
 	Sent, Echo int64
 	// Heartbeat: how many nanoseconds the sender needs to sync its log; 0 if it does not say. The election ignores this, too.
 	SyncTime int64
+	// Heartbeat: the size of the largest tree that the sender's disk can carry, in bytes; 0 if it sets no limit.
+	TreeRoom int64
 }
 
 // Rank returns the sender's rank.

@@ -328,3 +328,23 @@ func TestServerStandsOnceItOutranksTheExpectedWinner(t *testing.T) {
 	server.collectReady()
 	require.True(t, server.campaigned())
 }
+
+func TestAQuorumDecidesTheRoomForTheTree(t *testing.T) {
+	for rooms, want := range map[[3]int64]int64{
+		{10, 20, 30}: 20,
+		{30, 10, 10}: 10,
+		{5, 60, 60}:  60,
+		{10, 0, 30}:  30, // 0 is a server that gives no number
+		{0, 10, 20}:  20,
+		{10, 0, 0}:   0,
+	} {
+		server := newVoter(3)
+		for i := range server.others {
+			server.others[i].TreeRoom = rooms[1+i]
+			server.Step(&server.others[i])
+		}
+		if got := server.QuorumTreeRoom(rooms[0]); got != want {
+			t.Errorf("rooms %v: got %d, want %d", rooms, got, want)
+		}
+	}
+}

@@ -1,6 +1,8 @@
 package election
 
 import (
+	"cmp"
+	"math"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -79,4 +81,32 @@ func (c *Core) Fit(id zxid.ServerID) bool {
 func (c *Core) Hears(id, whom zxid.ServerID) bool {
 	p := c.peers[id]
 	return p != nil && p.inbound && slices.Contains(p.heartbeat.Heard, whom)
+}
+
+// QuorumTreeRoom returns the largest Message.TreeRoom that a quorum has, given this server's own; 0 for no limit. A server
+// that is down counts with its last heartbeat, so that its absence does not let one small disk limit the cluster.
+func (c *Core) QuorumTreeRoom(own int64) int64 {
+	const unlimited = math.MaxInt64
+	roomOf := func(id zxid.ServerID) int64 {
+		if id == c.opt.Self {
+			return cmp.Or(own, unlimited)
+		}
+		if p := c.peers[id]; p != nil {
+			return cmp.Or(p.heartbeat.TreeRoom, unlimited)
+		}
+		return unlimited
+	}
+	var largest int64
+	for _, set := range c.local.Electorates {
+		for _, v := range set {
+			room := roomOf(v.ID)
+			if room > largest && c.quorum(func(id zxid.ServerID) bool { return roomOf(id) >= room }) {
+				largest = room
+			}
+		}
+	}
+	if largest == unlimited {
+		return 0
+	}
+	return largest
 }

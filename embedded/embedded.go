@@ -96,12 +96,14 @@ const historyBytes = 8 << 20
 
 // nodeOptions returns the options of a server that is alone.
 func nodeOptions(disk vfs.FS, dir, address string) node.Options {
+	_, onDisk := disk.(vfs.OS)
 	return node.Options{
 		ID:            1,
 		Members:       []engine.Member{{ID: 1, Voter: true}},
 		DataDir:       dir,
 		FS:            disk,
 		SegmentBytes:  segmentBytes,
+		WatchDisk:     onDisk,
 		ClientAddress: address,
 		Limits: clients.Limits{
 			MinSessionMs: sessionMinMs,

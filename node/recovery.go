@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/internal/diskroom"
 	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -23,15 +25,20 @@ import (
 const bootstrapAloneDelayMs = 1000
 
 // recover opens the data directory.
-func (n *Node) recover() (zab.Recovered, error) {
+func (n *Node) recover(room diskroom.Options) (zab.Recovered, error) {
 	began := time.Now()
 	o := n.opt.Disk()
 	o.Incarnation, o.Others, o.Together, o.State = newIncarnation(), n.opt.hasOtherVoters(), runConcurrently, n.opt.State
 	o.HistoryBytes = n.opt.HistoryBytes
+	o.Room = room
 	d, recovered, rec, found, err := disk.Open(o)
 	// Drop the reference, so that it does not keep this tree in memory after a snapshot from the leader has replaced
 	// it.
 	n.opt.State = nil
+	if found.MadeRoom > 0 {
+		n.log.Warn().EmbedObject(diagnosis.DiskLow).Int("removals", found.MadeRoom).Str("setting", "snapshots_kept").
+			Msg("the disk was too full for a start, so the oldest snapshots or log were removed, although the settings would keep them")
+	}
 	if err != nil {
 		return rec, err
 	}

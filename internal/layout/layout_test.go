@@ -60,7 +60,8 @@ var allowedImports = map[string][]string{
 	"node/internal/serving":     {},
 	"node/internal/digests":     {"zab/zxid"},
 	"node/internal/flowcontrol": {},
-	"node/state":                {"node/internal/serving", "node/internal/window", "node/replica", "zab"},
+	"node/internal/diskroom":    {},
+	"node/state":                {"node/internal/diskroom", "node/internal/serving", "node/internal/window", "node/replica", "zab"},
 	"node/clients": {
 		"internal/diagnostics/diagnosis",
 		"internal/protocol/memberlist",
@@ -100,7 +101,7 @@ var allowedImports = map[string][]string{
 		"wire",
 		"zab",
 	},
-	"node/disk": {"internal/diagnostics/remedy", "node/replica", "node/storage", "tree", "zab"},
+	"node/disk": {"internal/diagnostics/remedy", "node/internal/diskroom", "node/replica", "node/storage", "tree", "zab"},
 	"node/peer": {
 		"election",
 		"internal/network/resolver",

@@ -2,6 +2,7 @@ package clients
 
 import (
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/diskroom"
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
@@ -19,15 +20,25 @@ func (c *Conn) reconnectBelow(part Part, bytes int64) {
 	c.s.reconnects.Add(c.reconnect)
 }
 
-// reconnectRefusedClients closes the connections of clients that were refused something at a memory limit, if enough
-// memory is free again. The caller holds no lock.
+// reconnectWhenTreeHasRoom arranges for Sweep to close the connection once a full tree of this size has shrunk, or the limit of
+// the disks has risen. mu is held.
+func (c *Conn) reconnectWhenTreeHasRoom(treeBytes int64) {
+	c.reconnectBelow(PartTree, usage.TreeResumeBytes(treeBytes, c.s.opt.TreeBytesMax))
+	if disks := c.s.state.DiskLimit(); disks.Explains(treeBytes, c.s.opt.TreeBytesMax) {
+		c.reconnectBelow(usage.Disks, usage.TreeResumeBytes(disks.Fill(treeBytes), diskroom.Full))
+	}
+}
+
+// reconnectRefusedClients closes the connections of clients that were refused something at a limit, if enough
+// space is free again. The caller holds no lock.
 func (s *Service) reconnectRefusedClients() {
 	highest := s.reconnects.Take()
 	if highest == (usage.Reconnect{}) {
 		return
 	}
 	parts := s.Memory()
-	if !highest.IsDue(&parts) {
+	diskFill := s.state.DiskLimit().Fill(parts[PartTree].Bytes)
+	if !highest.IsDue(&parts, diskFill) {
 		s.reconnects.Add(highest)
 		return
 	}
@@ -35,7 +46,7 @@ func (s *Service) reconnectRefusedClients() {
 		c.mu.Lock()
 		switch {
 		case c.stage >= flushing:
-		case c.reconnect.IsDue(&parts):
+		case c.reconnect.IsDue(&parts, diskFill):
 			c.client.Refuse(clientlog.MemoryFreeAgain, clientlog.Details{})
 			c.closeWhenSent()
 		default:

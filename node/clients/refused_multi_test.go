@@ -138,3 +138,25 @@ func TestALockBeyondItsShareRestartsWhenMemoryIsFree(t *testing.T) {
 		t.Errorf("disconnected are: the client with the lock %t, the other %t", locker.writeClosed, writer.writeClosed)
 	}
 }
+
+func TestALockBeyondItsShareRestartsWhenTheDisksLimitRises(t *testing.T) {
+	for _, risen := range []int64{120_000, 0} {
+		srv := newServer(t)
+		locker := srv.connected()
+		locker.call(wire.OpCreate, create("/large", 100_000))
+		disks := srv.service.state.DiskLimit()
+		disks.Set(80_000)
+		locker.write(1, wire.OpCreate, create("/a", 0))
+		locker.stepAll()
+		srv.refuseFirst(tree.RefusedShare)
+		srv.settle()
+		disks.Set(95_000)
+		if srv.service.Sweep(0); locker.writeClosed {
+			t.Fatal("it was disconnected while the tree was above the limit")
+		}
+		disks.Set(risen)
+		if srv.service.Sweep(0); !locker.writeClosed {
+			t.Errorf("it stays connected with a limit of %d", risen)
+		}
+	}
+}

@@ -6,7 +6,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/audittrail"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
-	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -78,7 +77,7 @@ func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 		t := s.state.Current().Tree
 		reconnectLater := c.dialect.ExplainFailure(txn, res, t)
 		if reconnectLater {
-			c.reconnectBelow(PartTree, usage.TreeResumeBytes(t.Bytes(), s.opt.TreeBytesMax))
+			c.reconnectWhenTreeHasRoom(t.Bytes())
 		}
 		return
 	}

@@ -195,6 +195,7 @@ func (d *Disk) install(op *zab.PersistOp) error {
 	if err := d.emptyLog(received); err != nil {
 		return err
 	}
+	d.noteSnapshotSize(op.Zxid, received.Tree.Bytes())
 	d.noteSnapshot(op.Zxid)
 	d.freeSpace()
 	return nil

@@ -48,7 +48,7 @@ func (d *Disk) freeSpace() { _ = d.removeSurplus() }
 
 // errSpaceFreed says that a start failed for lack of disk space, and is worth another attempt because some space has
 // been freed.
-var errSpaceFreed = errors.New("surplus snapshots were removed")
+var errSpaceFreed = errors.New("old files were removed")
 
 // freeSpaceForStart removes surplus snapshots, and reports whether it has removed any. It keeps every snapshot that the
 // log continues, because the server may have been started without its settings, and so with the wrong SnapshotsKept.
@@ -60,6 +60,28 @@ func (d *Disk) freeSpaceForStart() bool {
 	}
 	after, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	return err == nil && len(after) < len(before)
+}
+
+// makeRoomForStart removes old files if a start has failed for lack of space, and then returns errSpaceFreed. Otherwise it
+// returns the start's own error, which may be nil.
+func (d *Disk) makeRoomForStart(cause error, found *Found) error {
+	// Do not free space if files were just set aside, because the older snapshots may belong with those files.
+	if !vfs.LacksSpace(cause) || found.Unused != "" {
+		return cause
+	}
+	if d.freeSpaceForStart() {
+		return errSpaceFreed
+	}
+	if !Lacks(cause) {
+		return cause // a sync has failed, so the files may not be what they seem
+	}
+	d.MeasureRoom()
+	_, removed, err := d.MakeRoom()
+	if !removed {
+		return errors.Join(cause, err)
+	}
+	found.MadeRoom++
+	return errSpaceFreed
 }
 
 // emptyLog empties the log, so that it begins after a verified snapshot. That needs a new segment, so on a full disk it

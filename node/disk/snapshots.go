@@ -30,6 +30,8 @@ type Snapshot struct {
 	taken  bool // the whole image was copied
 	behind bool // see Behind
 	ended  bool // the file is complete and is being checked
+
+	treeBytes int64
 }
 
 // imageNodes is the default of Options.ImageNodes.
@@ -47,6 +49,7 @@ func (d *Disk) BeginSnapshot(s *replica.State) *Snapshot {
 			Spans:     append(s.Spans[:0:0], s.Spans...),
 			Meta:      encodeMeta(s),
 		},
+		treeBytes: s.Tree.Bytes(),
 	}
 }
 
@@ -65,21 +68,37 @@ func (s *Snapshot) Take() {
 // Behind reports whether the tree changes faster than Take copies it, so that the image takes more and more memory.
 func (s *Snapshot) Behind() bool { return s.behind }
 
+// Reserve allocates space for the file before the first call of Write. After a failure, the caller may repeat it, or go on
+// without it.
+func (s *Snapshot) Reserve(size int64) error {
+	if err := s.create(); err != nil {
+		return err
+	}
+	return s.file.Reserve(size)
+}
+
+// create creates the file, unless it exists.
+func (s *Snapshot) create() (err error) {
+	if s.file != nil {
+		return nil
+	}
+	if err := s.d.checkPlace(); err != nil {
+		return err
+	}
+	s.d.freeSpace()
+	s.file, err = snapshot.Create(s.d.opt.FS, s.d.dir.SnapDir(), s.header)
+	s.d.noteMissingDir(err)
+	return err
+}
+
 // Write does the next piece of disk work. It reports whether the snapshot is complete and installed.
 //
 // The state may be ahead of this server's log, because records are applied once a majority of other servers has them. A
 // snapshot must not be ahead of the log: after a crash it would replace records that the log lacks. So once the whole
 // image is written, Write does not complete the file for as long as Lags returns true.
 func (s *Snapshot) Write() (done bool, err error) {
-	if s.file == nil {
-		if err := s.d.checkPlace(); err != nil {
-			return false, err
-		}
-		s.d.freeSpace()
-		if s.file, err = snapshot.Create(s.d.opt.FS, s.d.dir.SnapDir(), s.header); err != nil {
-			s.d.noteMissingDir(err)
-			return false, err
-		}
+	if err := s.create(); err != nil {
+		return false, err
 	}
 	if len(s.piece) > 0 {
 		_, err = s.file.Write(s.piece)
@@ -104,6 +123,7 @@ func (s *Snapshot) Write() (done bool, err error) {
 		return false, err
 	}
 	s.d.noteSnapshot(s.header.Zxid)
+	s.d.noteSnapshotSize(s.header.Zxid, s.treeBytes)
 	if err := s.d.removeDamaged(s.header.Zxid); err != nil {
 		return false, err
 	}

@@ -42,6 +42,9 @@ func (e *Engine) onReserveFailed(err error, blocked bool) {
 		e.considerSnapshot()
 	}
 	e.health.full.Store(vfs.LacksSpace(err))
+	if e.DiskFull() && e.disk.Room().Protects() {
+		e.considerSnapshot() // no record may be applied any more, and only a snapshot lets the log be removed
+	}
 	e.space.records.Store(blocked && vfs.LacksSpace(err))
 	if blocked && e.blockedSince == 0 {
 		e.blockedSince = now

@@ -63,6 +63,8 @@ type logWriter struct {
 	// worker whenever w.decided advances, so that the worker seals the log again.
 	sealIsBehind atomic.Bool
 
+	room roomRequests
+
 	// Only the worker uses these:
 	ops          []zab.PersistOp // taken from queue, and not complete yet
 	lastSync     time.Duration   // how long the latest operations took
@@ -72,6 +74,9 @@ type logWriter struct {
 	spaceCheckAt time.Duration   // when to check for disk space again; 0 unless the disk is full
 	trimAt       time.Duration   // when to repeat the purge; 0 unless a file was in use
 	retryAt      time.Duration   // when to repeat ops that failed for lack of resources
+
+	lacksSpace      bool    // ops have failed for lack of space
+	removalFailures backoff // counts the failures of removeOldest, for the log
 }
 
 func (w *logWriter) init(e *Engine) {
@@ -115,7 +120,8 @@ func (w *logWriter) noteDecided(z zxid.Zxid) {
 	}
 }
 
-// Step implements worker.Worker. It does the most urgent work: persist operations, then the seal, then housekeeping.
+// Step implements worker.Worker. It does the most urgent work: room for a snapshot, persist operations, the seal, and then
+// housekeeping.
 func (w *logWriter) Step() worker.Next {
 	w.mu.Lock()
 	if len(w.ops) == 0 {
@@ -123,11 +129,16 @@ func (w *logWriter) Step() worker.Next {
 	}
 	done := w.loopEnded
 	w.mu.Unlock()
+	if w.serveRoomRequest() {
+		return worker.Next{State: worker.Again}
+	}
 	var err error
 	now := w.e.host.Now()
 	switch {
 	case len(w.ops) > 0 && now < w.retryAt && !done:
 		return worker.Next{State: worker.Parked, At: w.retryAt}
+	case len(w.ops) > 0 && w.lacksSpace && !done && w.yieldsToNextSnapshot():
+		return worker.Next{State: worker.Parked, At: now + exhaustionRetry}
 	case len(w.ops) > 0:
 		err = w.execute()
 	case done:
@@ -163,10 +174,15 @@ func (w *logWriter) idle(now time.Duration) worker.Next {
 	return worker.Next{State: worker.Parked, At: at}
 }
 
-// retryLater postpones all disk work, because the machine lacks space, file descriptors or memory.
+// retryLater postpones all disk work, because the machine lacks space, file descriptors or memory. If it can free some
+// space, the work is repeated at once instead.
 func (w *logWriter) retryLater(err error) {
 	if vfs.LacksSpace(err) {
-		w.trim() // this may free the space for which the work waits
+		if w.freeSpace() {
+			return
+		}
+		w.lacksSpace = true
+		w.room.logStarves.Store(w.e.disk.Room().Protects())
 	}
 	w.retryAt = w.e.host.Now() + exhaustionRetry
 	w.sealAt = w.retryAt
@@ -229,6 +245,10 @@ func (w *logWriter) execute() error {
 		return err
 	}
 	w.ops = reuse.Emptied(allOps)
+	if w.lacksSpace {
+		w.lacksSpace = false
+		w.room.logStarves.Store(false)
+	}
 	now := w.e.host.Now()
 	paused := max(0, w.e.totalPause(now)-pausedBefore)
 	took := max(0, now-start-paused)
@@ -281,7 +301,11 @@ func (w *logWriter) countSync(took time.Duration, records int) {
 // server should lead. The worker tries again until space is free.
 func (w *logWriter) reserveSegment() {
 	err := w.e.disk.Headroom()
+	for vfs.LacksSpace(err) && w.freeSpace() {
+		err = w.e.disk.Headroom()
+	}
 	switch {
+	case err != nil && w.spaceCheckAt == 0 && w.yieldsToNextSnapshot(): // the next write tries again
 	case err != nil:
 		w.spaceCheckAt = w.e.host.Now() + diskFullRetry
 		w.e.Post(func() { w.e.onReserveFailed(err, false) })
@@ -291,8 +315,19 @@ func (w *logWriter) reserveSegment() {
 	}
 }
 
-// trim removes log segments that no snapshot needs any more, if that was requested.
-func (w *logWriter) trim() {
+// freeSpace removes files after the log has run out of space, and reports whether another attempt may succeed now. The
+// files that the settings do not keep go first.
+func (w *logWriter) freeSpace() bool {
+	if !w.e.disk.Room().Protects() {
+		w.e.disk.Room().NoteRanOut()
+		w.trim() // this may free the space for the next attempt
+		return false
+	}
+	return !w.yieldsToNextSnapshot() && (w.trim() || w.removeOldest())
+}
+
+// trim removes log segments that no snapshot needs any more, if that was requested. It reports whether it was.
+func (w *logWriter) trim() bool {
 	wasInUse := w.trimAt > 0
 	if wasInUse && w.e.host.Now() >= w.trimAt {
 		w.trimAt = 0
@@ -313,4 +348,5 @@ func (w *logWriter) trim() {
 	if trimmed {
 		w.e.Post(func() { w.e.replica.Core().Rebased(base) })
 	}
+	return trimmed
 }

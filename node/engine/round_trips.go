@@ -9,11 +9,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// addHeartbeatTimes adds timestamps to a heartbeat. Both servers use them to measure their round trip.
+// addHeartbeatTimes adds timestamps to a heartbeat, with which both servers measure their round trip. It also adds the speed
+// and the room of the disk.
 func (e *Engine) addHeartbeatTimes(to zxid.ServerID, m *election.Message) {
 	now := e.host.Now()
 	m.Sent = int64(now)
 	m.SyncTime = int64(e.syncTime.Get())
+	m.TreeRoom = e.disk.Room().TreeBytesMax()
 	e.members.roster.use(func(r *roster.Roster) { m.Echo = int64(r.Echo(to, roster.Nanos(now))) })
 }
 

@@ -13,6 +13,7 @@ import (
 type snapshotSink struct {
 	e        *Engine
 	id       zab.LinkID
+	size     int64
 	receiver *snapshot.Receiver
 }
 
@@ -20,14 +21,16 @@ type snapshotSink struct {
 func (e *Engine) SnapshotBegin(id zab.LinkID, z zxid.Zxid, size int64) (peer.SnapshotSink, error) {
 	receiver, err := e.disk.Receive(z, size)
 	if err != nil {
+		e.askForRoomToReceive(size, err)
 		return nil, e.receiveFailed(err)
 	}
 	e.Post(func() { e.endHold(holdEndBySnapshot) }) // the clients need not wait for the whole transfer
-	return &snapshotSink{e: e, id: id, receiver: receiver}, nil
+	return &snapshotSink{e: e, id: id, size: size, receiver: receiver}, nil
 }
 
 func (s *snapshotSink) Write(p []byte) (int, error) {
 	n, err := s.receiver.Write(p)
+	s.e.askForRoomToReceive(s.size, err)
 	return n, s.e.receiveFailed(err)
 }
 

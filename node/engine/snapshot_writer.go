@@ -18,6 +18,9 @@ type snapshotWriter struct {
 	began    time.Duration
 	worked   time.Duration // time worked since the last pause
 	urgent   atomic.Bool   // a follower waits for it
+
+	treeBytes   int64
+	reservation int64 // the space that the log writer allocates for the file; 0 for none
 }
 
 // The writer works for a moment and then pauses several times as long, so that it hardly slows down reads and writes.
@@ -31,6 +34,9 @@ const (
 
 // errStopping is the reason for abandoning a snapshot.
 var errStopping = errors.New("the server is stopping")
+
+// errLogStarves is the reason for abandoning a snapshot that waits for the log, while the log waits for the snapshot's space.
+var errLogStarves = errors.New("the disk is full, and the log needs the snapshot's space")
 
 // logLagRetry is how often the writer checks whether this server's own log has caught up.
 const logLagRetry = time.Millisecond
@@ -48,6 +54,10 @@ func (w *snapshotWriter) Step() worker.Next {
 		s.Take()
 		w.e.state.RUnlock()
 	} else if s.Lags() {
+		if w.e.log.room.logStarves.Load() {
+			w.end(errLogStarves)
+			return worker.Next{State: worker.Done}
+		}
 		return worker.Next{State: worker.Parked, At: start + logLagRetry}
 	}
 	done, err := s.Write()

@@ -1,10 +1,12 @@
 package engine
 
 import (
+	"errors"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/snapshotrule"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -34,6 +36,9 @@ type snapshots struct {
 	// of damaged files, cannot wait that long, and has its own back-off in neededRetry.
 	retryAt     time.Duration
 	neededRetry backoff
+	// tooLarge is the size of the tree if its last snapshot did not fit on the disk, and otherwise 0. Once a quarter of
+	// that tree is deleted, the next attempt does not wait.
+	tooLarge int64
 
 	// receiveFailures counts the failures to store a snapshot from another server, for the log.
 	receiveFailures backoff
@@ -73,14 +78,23 @@ func (e *Engine) considerSnapshot() {
 		if records > snapshotrule.RecordsMax/4 || bytes > snapshotrule.BytesMax/4 {
 			snapshots.writer.urgent.Store(true)
 		}
+		// On a tight disk, the log must not use up its room first.
+		if snapshots.writer.reservation > 0 && e.disk.Room().SnapshotDue(4*bytes, snapshots.writer.treeBytes) {
+			snapshots.writer.urgent.Store(true)
+		}
 		return
 	}
 	if snapshots.jitter == 0 {
 		snapshots.jitter = 1 + int64(e.opt.Random.IntN(snapshotrule.JitterMax))
 	}
-	if e.snapshotDue(logged, false) && e.host.Now() >= snapshots.retryAt {
+	if e.snapshotDue(logged, false) && e.mayRetrySnapshot() {
 		e.startSnapshot()
 	}
+}
+
+func (e *Engine) mayRetrySnapshot() bool {
+	snapshots := &e.snapshots
+	return e.host.Now() >= snapshots.retryAt || e.state.Current().Tree.Bytes() < snapshots.tooLarge/4*3
 }
 
 // snapshotDue reports whether the log since the last snapshot has reached its limit.
@@ -96,7 +110,11 @@ func (e *Engine) snapshotDue(logged logSize, quiet bool) bool {
 		Jitter:        snapshots.jitter,
 	}
 	replay := snapshotrule.Log{Records: logged.Records - snapshots.covered.Records, Bytes: logged.Bytes - snapshots.covered.Bytes}
-	return rule.Due(replay, logged.transactions-snapshots.covered.transactions)
+	if rule.Due(replay, logged.transactions-snapshots.covered.transactions) {
+		return true
+	}
+	room := e.disk.Room()
+	return room.SnapshotDue(replay.Bytes, e.state.Current().Tree.Bytes()) || e.DiskFull() && room.WorthTrimming(replay.Bytes)
 }
 
 func (e *Engine) treeSize() snapshotrule.Tree {
@@ -159,9 +177,18 @@ func (e *Engine) startSnapshot() {
 		digest:   t.Digest(),
 		began:    e.host.Now(),
 		covers:   e.replaySize(),
+
+		treeBytes:   t.Bytes(),
+		reservation: e.disk.Room().Reservation(t.Bytes()),
 	}
 	e.state.Unlock()
-	e.host.Start("snapshot writer", snapshots.writer)
+	if snapshots.writer.reservation == 0 {
+		e.host.Start("snapshot writer", snapshots.writer)
+		return
+	}
+	e.log.room.snapshot.Store(snapshots.writer)
+	e.log.room.writing.Store(uint64(snapshots.writer.snapshot.Zxid()))
+	e.log.wake()
 }
 
 // Uncovered returns how many records were logged since the newest snapshot began, with a multi counted by its steps.
@@ -171,20 +198,28 @@ func (e *Engine) Uncovered() int64 { return e.replaySize().Records - e.snapshots
 // snapshotDone handles the result of the snapshot writer.
 func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 	snapshots := &e.snapshots
-	covers := snapshots.writer.covers
+	writer := snapshots.writer
 	snapshots.writer = nil
+	snapshots.tooLarge = 0
+	defer e.log.room.writing.CompareAndSwap(uint64(z), 0)
 	if err != nil {
 		e.opt.Log.Error().Err(err).Stringer("zxid", z).Msg("could not write a snapshot; the last good one is kept")
 		snapshots.retryAt = e.host.Now() + snapshotRetry
 		e.Lack(err) // frees file descriptors if the server has run out of them
 		snapshots.neededRetry.failed(e.host.Now(), time.Second, snapshotRetry)
+		if (vfs.LacksSpace(err) || errors.Is(err, errLogStarves)) && e.disk.Room().Protects() {
+			snapshots.retryAt = snapshots.neededRetry.at // in the meantime, the log takes the space that is left
+			snapshots.tooLarge = writer.treeBytes
+			e.log.room.removal.Store(true)
+			e.log.wake()
+		}
 		e.abandonShortcuts()
 		if snapshots.neededRetry.failures > 1 {
 			e.transferLeadershipForRecipients()
 		}
 		return
 	}
-	snapshots.covered = covers
+	snapshots.covered = writer.covers
 	snapshots.neededRetry = backoff{}
 	if o := e.opt.Observer; o != nil {
 		o.SnapshotWritten(z, digest)
@@ -193,4 +228,7 @@ func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 	e.disk.AskTrim()
 	e.log.wake()
 	e.serveRecipients(z)
+	if writer.reservation > 0 {
+		e.considerSnapshot()
+	}
 }

@@ -66,6 +66,9 @@ func (e *Engine) tick() {
 			e.limitHold()
 		}
 	}
+	if e.lastTick >= e.nextSweep || !e.replica.Core().Serving() { // a new leader needs the limit for its first write
+		e.limitTreeByDisks()
+	}
 	if e.lastTick >= e.nextSweep {
 		e.nextSweep = e.dueWithin(e.sweepEvery)
 		if gap >= e.sweepEvery {

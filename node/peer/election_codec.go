@@ -23,6 +23,9 @@ const heartbeatExtras = 3
 // syncElements is [sync time], which follows the extras since 0.7.0.
 const syncElements = 1
 
+// roomElements is [tree room], which follows the sync time since 0.15.0.
+const roomElements = 1
+
 // heardMax limits the length of election.Message.Heard, which lists the servers from which the sender receives
 // heartbeats. It allows for the members of two configurations, and for servers that are not members.
 const heardMax = 4096
@@ -37,9 +40,12 @@ func appendElection(dst []byte, m *election.Message) []byte {
 			flags |= 1 << i
 		}
 	}
-	extras := m.Sent != 0 || m.Priority != 0 || m.SyncTime != 0
+	hasSyncTime := m.SyncTime != 0 || m.TreeRoom != 0
+	extras := m.Sent != 0 || m.Priority != 0 || hasSyncTime
 	switch {
-	case m.SyncTime != 0:
+	case m.TreeRoom != 0:
+		e.array(electionElements + heartbeatExtras + syncElements + roomElements)
+	case hasSyncTime:
 		e.array(electionElements + heartbeatExtras + syncElements)
 	case extras:
 		e.array(electionElements + heartbeatExtras)
@@ -64,8 +70,11 @@ func appendElection(dst []byte, m *election.Message) []byte {
 		e.uint(uint64(m.Echo))
 		e.uint(uint64(m.Priority))
 	}
-	if m.SyncTime != 0 {
+	if hasSyncTime {
 		e.uint(uint64(m.SyncTime))
+	}
+	if m.TreeRoom != 0 {
+		e.uint(uint64(m.TreeRoom))
 	}
 	return e.b
 }
@@ -112,6 +121,10 @@ func (d *decoder) election(m *election.Message, n int) {
 		if n >= electionElements+syncElements {
 			m.SyncTime = int64(d.uint(math.MaxInt64))
 			n -= syncElements
+		}
+		if n >= electionElements+roomElements {
+			m.TreeRoom = int64(d.uint(math.MaxInt64))
+			n -= roomElements
 		}
 	}
 	d.skip(n - electionElements)

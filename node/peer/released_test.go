@@ -92,16 +92,17 @@ func TestReleasedReplicationMessages(t *testing.T) {
 
 func TestReleasedElectionMessages(t *testing.T) {
 	for text, m := range map[string]election.Message{
-		"9a 01 08 09 0a 0b 00 0c 0d 00 920e0f":             {Kind: election.Heartbeat},
-		"9d 01 08 09 0a 0b 00 0c 0d 00 920e0f 10 11 12":    {Kind: election.Heartbeat, Sent: 16, Echo: 17, Priority: 18},
-		"9e 01 08 09 0a 0b 00 0c 0d 00 920e0f 10 11 12 13": {Kind: election.Heartbeat, Sent: 16, Echo: 17, Priority: 18, SyncTime: 19},
-		"9a 02 08 09 0a 0b 00 0c 0d 01 920e0f":             {Kind: election.Election, Established: true},
-		"9a 03 08 09 0a 0b 00 0c 0d 02 920e0f":             {Kind: election.HigherID, Live: true},
-		"9a 04 08 09 0a 0b 00 0c 0d 10 920e0f":             {Kind: election.LowerID, Blank: true},
-		"9a 05 08 09 0a 0b 01 0c 0d 04 920e0f":             {Kind: election.LeaderIs, Role: election.Following, Eligible: true},
-		"9a 06 08 09 0a 0b 02 0c 0d 00 920e0f":             {Kind: election.Coordinator, Role: election.Leading},
-		"9a 07 08 09 0a 0b 03 0c 0d 10 920e0f":             {Kind: election.Withdraw, Role: election.Observing, Blank: true},
-		"9a 01 08 09 0a 0b 03 0c 0d 08 920e0f":             {Kind: election.Heartbeat, Role: election.Observing, Connected: true},
+		"9a 01 08 09 0a 0b 00 0c 0d 00 920e0f":                {Kind: election.Heartbeat},
+		"9d 01 08 09 0a 0b 00 0c 0d 00 920e0f 10 11 12":       {Kind: election.Heartbeat, Sent: 16, Echo: 17, Priority: 18},
+		"9e 01 08 09 0a 0b 00 0c 0d 00 920e0f 10 11 12 13":    {Kind: election.Heartbeat, Sent: 16, Echo: 17, Priority: 18, SyncTime: 19},
+		"9f 01 08 09 0a 0b 00 0c 0d 00 920e0f 10 11 12 00 14": {Kind: election.Heartbeat, Sent: 16, Echo: 17, Priority: 18, TreeRoom: 20},
+		"9a 02 08 09 0a 0b 00 0c 0d 01 920e0f":                {Kind: election.Election, Established: true},
+		"9a 03 08 09 0a 0b 00 0c 0d 02 920e0f":                {Kind: election.HigherID, Live: true},
+		"9a 04 08 09 0a 0b 00 0c 0d 10 920e0f":                {Kind: election.LowerID, Blank: true},
+		"9a 05 08 09 0a 0b 01 0c 0d 04 920e0f":                {Kind: election.LeaderIs, Role: election.Following, Eligible: true},
+		"9a 06 08 09 0a 0b 02 0c 0d 00 920e0f":                {Kind: election.Coordinator, Role: election.Leading},
+		"9a 07 08 09 0a 0b 03 0c 0d 10 920e0f":                {Kind: election.Withdraw, Role: election.Observing, Blank: true},
+		"9a 01 08 09 0a 0b 03 0c 0d 08 920e0f":                {Kind: election.Heartbeat, Role: election.Observing, Connected: true},
 	} {
 		t.Run(text, func(t *testing.T) {
 			m.From, m.Last, m.Round = 8, zxid.New(9, 10), 11

@@ -105,6 +105,8 @@ type Replica struct {
 	electionCall electionCall
 	// diskFull is set while the disk has no space for another segment of the log.
 	diskFull bool
+	// diskLimit is the size at which the disks stop the growth of the tree; 0 for none. See SetDiskLimit.
+	diskLimit int64
 	// preferred are the servers with a higher priority than this one.
 	preferred map[zxid.ServerID]*preferred
 

@@ -83,7 +83,7 @@ type share struct {
 func (r *Replica) useReserves(txn *tree.Transaction, growth tree.Growth, bytes int64) verdict {
 	t := r.state.Tree
 	reserves := &r.order.screening.reserves
-	reserves.updateBounds(t.Bytes(), r.opt.TreeBytesMax)
+	reserves.updateBounds(t.Bytes(), r.treeLimit())
 	if growth.Ordinary > 0 {
 		return refuseGrowth
 	}
@@ -91,7 +91,7 @@ func (r *Replica) useReserves(txn *tree.Transaction, growth tree.Growth, bytes i
 		return refuseGrowth
 	}
 	unapplied := bytes - t.Bytes()
-	if growth.System > 0 && t.SystemBytes()+unapplied > r.opt.TreeBytesMax/16 {
+	if growth.System > 0 && t.SystemBytes()+unapplied > r.treeLimit()/16 {
 		return refuseGrowth
 	}
 	if bytes <= reserves.end(unitsForAnyEphemerals) {
@@ -177,6 +177,7 @@ func (rs *reserves) updateBounds(bytes, limit int64) {
 	if rs.start == 0 || bytes < rs.start || bytes > rs.start+allReserves {
 		rs.start = max(bytes, limit)
 	}
+	rs.start = max(rs.start, limit)               // the limit of the disks may have risen
 	rs.ceiling = limit + allReserves - shareBytes // leave a margin, because estimates of growth can be a little too low
 	if rs.start > limit+allReserves {             // reserves cannot have made the tree so large
 		rs.ceiling = rs.start + allReserves

@@ -88,7 +88,7 @@ const (
 // returns the bytes to count until the transaction is applied.
 func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verdict) {
 	screening := &r.order.screening
-	limit := r.opt.TreeBytesMax
+	limit := r.treeLimit()
 	used := r.state.Tree.Bytes() + screening.older.growth + screening.newer.growth
 	if limit == 0 || used+growthMax <= limit/2 { // the rough estimate is good enough while the tree is at most half full
 		return growthMax, admit
@@ -168,3 +168,29 @@ func (r *Replica) avoidWrap(txn []byte) (_ []byte, wait bool) {
 
 // TreeBytesMax returns Options.TreeBytesMax.
 func (r *Replica) TreeBytesMax() int64 { return r.opt.TreeBytesMax }
+
+// SetDiskLimit sets the size of the largest tree that the disks can carry; 0 for any. Call it regularly.
+//
+// Unlike the limit of the memory, this one moves. When it falls below the size of the tree, it stops at that size, and then
+// follows the tree as that shrinks. So the reserves for locks, which begin at the limit, stay free.
+func (r *Replica) SetDiskLimit(bytes int64) {
+	if bytes == 0 {
+		r.diskLimit = 0
+		return
+	}
+	screening := &r.order.screening
+	screening.dropApplied(r.state.Zxid, r.core.Last())
+	used := r.state.Tree.Bytes() + screening.older.growth + screening.newer.growth
+	if r.diskLimit != 0 {
+		used = min(used, r.diskLimit) // what the reserves have granted must not raise the limit
+	}
+	r.diskLimit = max(bytes, used)
+}
+
+// treeLimit returns the lower of the limits of the memory and the disks; 0 if there is neither.
+func (r *Replica) treeLimit() int64 {
+	if r.diskLimit != 0 && (r.opt.TreeBytesMax == 0 || r.diskLimit < r.opt.TreeBytesMax) {
+		return r.diskLimit
+	}
+	return r.opt.TreeBytesMax
+}

@@ -71,6 +71,9 @@ func (s *server) diskFaultHook(op vfs.Op, name string) error {
 	if op == vfs.OpLock && !s.up && s.lostLogEnd() {
 		return errLogEndLost
 	}
+	if op == vfs.OpRemove {
+		s.noteRemoval(name)
+	}
 	if s.power.armed && op.Changes() {
 		s.power.after--
 		if s.power.after <= 0 {

@@ -28,8 +28,9 @@
 //   - Networks: partitions of seven shapes, in one or both directions, for one port or both; connections that break, break
 //     without one end noticing, hang, or lose records; flapping links; links on which only pings get through; lost, delayed and
 //     duplicated election messages.
-//   - Disks: slow, frozen and full disks; failed syncs; too few file descriptors; flipped bits; lost and swapped data
-//     directories; files that are deleted, emptied or cut short under a running server.
+//   - Disks: slow, frozen and full disks; power cuts and rotten snapshots while a full disk costs kept files; failed syncs; too few
+//     file descriptors; flipped bits; lost and swapped data directories; files that are deleted, emptied or cut short under a
+//     running server.
 //   - Members: servers that are added, removed, promoted and demoted; empty servers of another cluster with an overlapping node
 //     table; servers that behave like an earlier release; a voter that is replaced while it runs, so that its address leads to
 //     two machines in turns; copies of one disk or of all, started as a staging cluster, also as pods or with 0.0.0.0 in their

@@ -89,6 +89,7 @@ var faults = []struct {
 	{turningPoint, (*World).crashAtRareWrites},
 	{copiedDisks, (*World).startStaging},
 	{cutOffSidecars, (*World).cutOffSidecar},
+	{fillingDisk, (*World).fillDisk},
 }
 
 // These faults happen in some seeds only, and are not chosen with the others.
@@ -104,10 +105,11 @@ const (
 	turningPoint   = "turning point"
 	copiedDisks    = "copied disks"
 	cutOffSidecars = "cut-off sidecar"
+	fillingDisk    = "filling disk"
 )
 
 var plannedSeparately = []string{editsTables, outsiders, drains, stalledWorker, stalledLoop, heldUpLink, secondMachine, lostFiles, turningPoint,
-	copiedDisks, cutOffSidecars}
+	copiedDisks, cutOffSidecars, fillingDisk}
 
 // atLeader calls do with a server that leads, if there is one.
 func (w *World) atLeader(do func(s *server)) {

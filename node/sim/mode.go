@@ -90,6 +90,7 @@ type parameters struct {
 	replays                          replays
 	sidecars                         sidecars
 	tenants                          tenants
+	smallDisks                       smallDisks
 	throttle                         clients.Throttle
 
 	timing

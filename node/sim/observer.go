@@ -50,8 +50,12 @@ func (s *server) RoundEnded() { s.w.check.checkStep(s) }
 func (s *server) SnapshotWritten(z zxid.Zxid, digest uint64) {
 	ch := s.w.check
 	written, err := disk.ReadState(vfs.FS(s.fs), "/data/snap", fmt.Sprintf("snapshot.%016x", uint64(z)), tree.OneByOne)
+	keptMin := snapshotsKept
+	if s.w.params.smallDisks.watched {
+		keptMin = 1
+	}
 	switch {
-	case s.damaged, errors.Is(err, fs.ErrNotExist) && s.newerSnapshots(z) >= snapshotsKept:
+	case s.damaged, errors.Is(err, fs.ErrNotExist) && s.newerSnapshots(z) >= keptMin:
 	case !ch.contains(s.history.durable, entry{z, ch.chains[z]}):
 		ch.w.fail("server %d has a snapshot of %s, but its log lacks that record, and ends with %s (exact-snapshots)",
 			s.id, z, s.history.durable.last().zxid)

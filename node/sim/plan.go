@@ -87,6 +87,11 @@ func (w *World) plan() []Fault {
 			out = append(out, Fault{At: at, Kind: cutOffSidecars, Seed: r.Uint64()})
 		}
 	}
+	if r := w.randomStream(98); w.params.smallDisks.watched && r.IntN(2) == 0 {
+		for at := 3_000_000 + r.Int64N(4_000_000); at < w.params.faultyUs; at += r.Int64N(6_000_000) {
+			out = append(out, Fault{At: at, Kind: fillingDisk, Server: r.IntN(len(w.servers)), Seed: r.Uint64()})
+		}
+	}
 	return out
 }
 

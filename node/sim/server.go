@@ -54,6 +54,7 @@ type server struct {
 	broken      bool // it has a fault that never ends
 	history     diskHistory
 	power       powerCut
+	removalCut  powerCut // becomes 'power' when the server next removes a kept snapshot
 	failSyncs   bool
 	syncFailed  bool     // a sync has failed since the start, which the server may report later
 	slowDisk    int64    // the longest duration of a write in µs; 0 means a fast disk
@@ -288,6 +289,7 @@ func (s *server) diskOptions() disk.Options {
 		SnapshotsKept: snapshotsKept,
 		ImageNodes:    s.w.params.imageNodes,
 		HistoryBytes:  s.historyBytes(),
+		Room:          s.roomOptions(),
 	}
 }
 

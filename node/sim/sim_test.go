@@ -59,6 +59,7 @@ func TestSeeds(t *testing.T) {
 				sum.Crashes += r.Crashes
 				sum.Installed += r.Installed
 				sum.moves += r.moves
+				sum.removals += r.removals
 				sum.keeperRounds += r.keeperRounds
 				sum.pauses.add(&r.pauses)
 			}
@@ -67,6 +68,7 @@ func TestSeeds(t *testing.T) {
 			if sum.Writes == 0 || sum.Established == 0 || sum.Crashes == 0 {
 				t.Error("the runs had no writes, no leaders or no crashes")
 			}
+			t.Logf("%d kept snapshots were removed from full disks", sum.removals)
 			t.Logf("%d multis with Keeper's writes", sum.keeperRounds)
 			if mode == Liveness && *seedsFlag >= defaultSeeds {
 				require.Positive(t, sum.keeperRounds, "no run has used format 3")

@@ -56,6 +56,7 @@ type World struct {
 	healedAt          int64 // when the faults, or the last single-fault test, ended; 0 before that
 	events            int
 	crashed           int
+	removals          int // kept snapshots that servers have removed from full disks
 	faults            map[string]int
 	slowness          []int64 // additional delay of each server's steps in µs, in Priority mode
 }
@@ -82,6 +83,7 @@ type Result struct {
 	pauses       pauses
 	moves        int
 	keeperRounds int
+	removals     int
 }
 
 // randomStream returns the random generator with this number for the run's seed.
@@ -114,6 +116,7 @@ func Run(seed uint64, o Options) Result {
 	w.params.longBytes = []int{0, 48}[w.randomStream(62).IntN(2)]
 	w.params.senders = 1 + w.randomStream(68).IntN(4)
 	w.params.replays = w.randomReplays()
+	w.params.smallDisks = w.randomSmallDisks()
 	w.chooseSidecars()
 	w.chooseTenants()
 	w.build()
@@ -154,6 +157,7 @@ func Run(seed uint64, o Options) Result {
 		pauses:       w.pauses,
 		moves:        w.check.moves,
 		keeperRounds: w.format.rounds,
+		removals:     w.removals,
 	}
 	if w.err != nil {
 		res.FailedAt = res.Seconds
@@ -231,6 +235,9 @@ func (w *World) everySecond() {
 	for _, s := range w.servers {
 		s.rewriteTable()
 		w.checkHealed(s)
+		if s.up {
+			s.disk.MeasureRoom()
+		}
 	}
 	w.check.checkEphemerals()
 	w.check.checkConnections()

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/diskroom"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/internal/window"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -37,6 +38,7 @@ type Shared struct {
 	format3  atomic.Bool
 	serving  serving.Machine
 	baseline window.Baseline
+	disks    diskroom.Limit
 }
 
 // New returns a Shared with this initial state.
@@ -75,6 +77,9 @@ func (s *Shared) Serving() *serving.Machine { return &s.serving }
 
 // Baseline returns how long a write takes on an idle cluster, for the server's own packages.
 func (s *Shared) Baseline() *window.Baseline { return &s.baseline }
+
+// DiskLimit returns how large a tree the cluster's disks can carry, for the server's own packages.
+func (s *Shared) DiskLimit() *diskroom.Limit { return &s.disks }
 
 // Mode returns the current mode.
 func (s *Shared) Mode() Mode {

@@ -18,3 +18,15 @@ func DiskSpace(dir string) (free, size int64) {
 func blockBytes[N, S int32 | uint32 | int64 | uint64](blocks N, size S) int64 {
 	return max(0, int64(blocks)) * int64(size)
 }
+
+// Device returns the number of the device that has this file or directory; 0 if it is unknown.
+func Device(path string) uint64 {
+	var s syscall.Stat_t
+	if syscall.Stat(path, &s) != nil {
+		return 0
+	}
+	return deviceNumber(s.Dev)
+}
+
+// deviceNumber converts a field whose type differs between systems.
+func deviceNumber[N int32 | uint32 | uint64](device N) uint64 { return uint64(device) }

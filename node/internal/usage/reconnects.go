@@ -9,11 +9,18 @@ import "sync"
 
 // Reconnect has a threshold in bytes for each Part. The server closes the connection when the usage of a part falls
 // below its threshold. A threshold of 0 never closes it.
-type Reconnect [Parts]int64
+type Reconnect [Parts + 1]int64
 
-// IsDue reports whether the usage of some part has fallen below its threshold in r.
-func (r *Reconnect) IsDue(usage *[Parts]Usage) bool {
-	for part, below := range r {
+// Disks is the index of the last threshold in a Reconnect. It applies to the share of the disks' limit that the tree takes,
+// because that limit can also rise.
+const Disks = Parts
+
+// IsDue reports whether the usage of some part, or the share of the disks' limit, has fallen below its threshold in r.
+func (r *Reconnect) IsDue(usage *[Parts]Usage, diskFill int64) bool {
+	if diskFill < r[Disks] {
+		return true
+	}
+	for part, below := range r[:Parts] {
 		if usage[part].Bytes < below {
 			return true
 		}

@@ -26,7 +26,7 @@ func TestTheHighestReconnectIsDueFirst(t *testing.T) {
 	all.Add(Reconnect{Watches: 100})
 	all.Add(Reconnect{Watches: 50})
 	highest := all.Take()
-	require.False(t, highest.IsDue(&[Parts]Usage{Watches: {Bytes: 100}}))
-	require.True(t, highest.IsDue(&[Parts]Usage{Watches: {Bytes: 99}}))
+	require.False(t, highest.IsDue(&[Parts]Usage{Watches: {Bytes: 100}}, 0))
+	require.True(t, highest.IsDue(&[Parts]Usage{Watches: {Bytes: 99}}, 0))
 	require.Zero(t, all.Take())
 }

@@ -29,6 +29,7 @@ type Writer struct {
 	err       error   // the first error, which all later calls return
 	readBack  *Reader // reads the finished file back, for Check
 	checkBuf  []byte
+	reserved  bool // the file may be longer than its content
 }
 
 // Create begins a snapshot as of h.Zxid in dir.
@@ -51,6 +52,17 @@ func Create(fsys vfs.FS, dir string, h Header) (*Writer, error) {
 		return nil, errors.Join(err, w.Abort())
 	}
 	return w, nil
+}
+
+// Reserve allocates space for the file. Finish gives back what was not needed. After a failure, the Writer remains usable.
+func (w *Writer) Reserve(size int64) error {
+	b := &w.blocks
+	w.reserved = true
+	err := b.f.Preallocate(size)
+	if err != nil {
+		err = errors.Join(err, b.f.Truncate(b.off)) // ext4 keeps the part that it could allocate
+	}
+	return err
 }
 
 // Write appends to the body.
@@ -130,6 +142,11 @@ func (w *Writer) finish() error {
 	t := trailer{b.count, b.off + trailerBytes, w.bodyBytes, w.bodySum}
 	if err := b.put(t.encode()); err != nil {
 		return err
+	}
+	if w.reserved {
+		if err := b.f.Truncate(b.off); err != nil {
+			return err
+		}
 	}
 	return b.f.Sync()
 }

@@ -61,6 +61,13 @@ func (m *Memory) SetCapacity(bytes int64) {
 	m.capacity = bytes
 }
 
+// Capacity returns the limit of the total size of all files.
+func (m *Memory) Capacity() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.capacity
+}
+
 func (m *Memory) change(c nameChange) {
 	c.apply(m.names)
 	m.pending = append(m.pending, c)

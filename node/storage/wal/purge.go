@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // On Windows, a file cannot be renamed or removed while another program, such as a backup tool, has it open. That loses
@@ -69,3 +70,15 @@ func (l *Log) moveToNewFile(s *segment) error {
 
 // giveUpSpare stops using a spare file that another program has open, and lets the next purge remove it.
 func (l *Log) giveUpSpare(name string) { l.obsolete = append(l.obsolete, &segment{name: name}) }
+
+// CanTrimThrough reports whether TrimThrough would remove a segment.
+func (l *Log) CanTrimThrough(z zxid.Zxid) bool { return len(l.segs) > 1 && l.segs[1].base <= z }
+
+// DropSpare removes one of the files that wait for reuse, and reports whether it has. No record in such a file is needed.
+func (l *Log) DropSpare() bool {
+	if len(l.spares) == 0 || l.fs.Remove(l.path(l.spares[0])) != nil {
+		return false
+	}
+	l.spares = l.spares[1:]
+	return true
+}

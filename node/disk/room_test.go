@@ -1,0 +1,197 @@
+package disk
+
+import (
+	"errors"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/diskroom"
+	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+)
+
+// watching returns the options of a server that keeps four snapshots, and watches the disk 'mem'.
+func watching(fsys vfs.FS, mem *vfs.Memory) Options {
+	o := options(fsys)
+	o.SnapshotsKept = 4
+	o.Room.Space = func(string) diskroom.Space {
+		return diskroom.Space{Free: mem.Capacity() - mem.Used(), Size: mem.Capacity()}
+	}
+	return o
+}
+
+// withThreeSnapshots returns a server that watches its disk. Its log reaches back to the beginning.
+func withThreeSnapshots(t *testing.T) (*diskModel, *vfs.Memory) {
+	t.Helper()
+	model, fsys := emptyServer(t)
+	require.NoError(t, model.disk.Close(true))
+	var err error
+	model.disk, _, _, _, err = Open(watching(fsys, fsys))
+	require.NoError(t, err)
+	for range 3 {
+		model.fill(t)
+		require.NoError(t, model.snapshot())
+	}
+	model.fill(t)
+	return model, fsys
+}
+
+// makeAllRoom calls MakeRoom until it removes nothing.
+func (model *diskModel) makeAllRoom() (removals int, err error) {
+	for ; ; removals++ {
+		if _, removed, err := model.disk.MakeRoom(); !removed || err != nil {
+			return removals, err
+		}
+	}
+}
+
+func TestMakeRoomRemovesTheOldestFilesOneAtATime(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	others := []string{"/data/snap/set-aside-1-snapshot.0000000100000001", "/data/snap/backup", "/data/log/set-aside-1-log.0000000000000000"}
+	for _, name := range others {
+		require.NoError(t, vfs.WriteFile(fsys, name, []byte("x")))
+	}
+	all := filesOf(t, fsys, snapshotFiles)
+	for i := range all {
+		logBefore := filesOf(t, fsys, segments)
+		_, removed, err := model.disk.MakeRoom()
+		require.NoError(t, err)
+		require.True(t, removed)
+		require.Equal(t, all[i:], filesOf(t, fsys, snapshotFiles))
+		require.Less(t, len(filesOf(t, fsys, segments)), len(logBefore))
+	}
+	removals, err := model.makeAllRoom()
+	require.NoError(t, err)
+	require.Zero(t, removals)
+	for _, name := range others {
+		require.Len(t, filesOf(t, fsys, name), 1)
+	}
+	model.expectReopens(t, fsys)
+}
+
+func TestMakeRoomReadsTheRemainingSnapshotAgain(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	all := filesOf(t, fsys, snapshotFiles)
+	require.NoError(t, fsys.Corrupt(all[2], 600))
+	_, err := model.makeAllRoom()
+	require.Error(t, err)
+	require.Error(t, model.disk.Damage().Err)
+	require.Equal(t, all[1:], filesOf(t, fsys, snapshotFiles))
+	model.expectReopens(t, fsys)
+}
+
+func TestMakeRoomRemovesNothing(t *testing.T) {
+	for name, prepare := range map[string]func(*diskModel, *vfs.Memory){
+		"while damage is known": func(model *diskModel, fsys *vfs.Memory) {
+			require.NoError(t, fsys.Corrupt(model.disk.NewestSnapshotFile(), 600))
+			scrub := model.disk.ScrubAll()
+			for done := false; !done; {
+				_, done = scrub.Step()
+			}
+		},
+		"if an operator has chosen the limit of the tree": func(model *diskModel, _ *vfs.Memory) {
+			model.disk.room = diskroom.New(diskroom.Options{Unlimited: true}, 4096, 4)
+			model.disk.MeasureRoom()
+		},
+		"if the disk does not say its size": func(model *diskModel, _ *vfs.Memory) { model.disk.room.Record(diskroom.Reading{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			model, fsys := withThreeSnapshots(t)
+			prepare(model, fsys)
+			before := fsys.Used()
+			_, err := model.makeAllRoom()
+			require.NoError(t, err)
+			require.Equal(t, before, fsys.Used())
+			require.Len(t, filesOf(t, fsys, snapshotFiles), 3)
+		})
+	}
+}
+
+func TestMakeRoomDoesNotRelyOnAnUninstalledSnapshot(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	own := model.disk.NewestSnapshotFile()
+	_, err := model.receive(5)
+	require.NoError(t, err)
+	_, err = model.makeAllRoom()
+	require.NoError(t, err)
+	require.Equal(t, own, filesOf(t, fsys, snapshotFiles)[0])
+	require.NoError(t, model.disk.Close(true))
+	model.expectReopens(t, fsys)
+}
+
+func TestMakeRoomKeepsTheOnlySnapshotThatTheLogContinues(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	require.NoError(t, model.install(5))
+	_, err := model.makeAllRoom()
+	require.NoError(t, err)
+	require.Equal(t, []string{model.disk.NewestSnapshotFile()}, filesOf(t, fsys, snapshotFiles))
+	model.expectReopens(t, fsys)
+}
+
+// killOnAFullDisk leaves a directory whose next start must copy a segment, and has no space for that.
+func killOnAFullDisk(t *testing.T, fsys *vfs.Memory) {
+	t.Helper()
+	fsys.Kill()
+	for _, spare := range filesOf(t, fsys, "/data/log/spare.") {
+		require.NoError(t, fsys.Remove(spare))
+	}
+	require.NoError(t, fsys.SyncDir("/data/log"))
+	fsys.SetCapacity(fsys.Used())
+}
+
+func TestStartMakesRoom(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	killOnAFullDisk(t, fsys)
+	chosen := watching(fsys, fsys)
+	chosen.Room.Unlimited = true
+	_, _, _, _, err := Open(chosen)
+	require.True(t, vfs.LacksSpace(err), err)
+
+	_, _, rec, found, err := Open(watching(fsys, fsys))
+	require.NoError(t, err)
+	require.Equal(t, model.reportedDurable, rec.Last)
+	require.Equal(t, 1, found.MadeRoom)
+}
+
+func TestPowerCutWhileAStartMakesRoom(t *testing.T) {
+	for at, done := 1, false; !done; at++ {
+		model, fsys := withThreeSnapshots(t)
+		killOnAFullDisk(t, fsys)
+		var err error
+		model.disk, _, _, _, err = Open(watching(cutAfter(fsys, at), fsys))
+		if err == nil {
+			_, err = model.makeAllRoom()
+		}
+		done = err == nil
+		if !done && !errors.Is(err, vfs.ErrPowerCut) {
+			t.Fatalf("cut at %d: %v", at, err)
+		}
+		for seed := range uint64(4) {
+			after := fsys.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
+			_, state, rec, _, err := Open(watching(after, after))
+			require.NoError(t, err, "cut at %d", at)
+			require.NoError(t, model.check(state, &rec), "cut at %d", at)
+		}
+	}
+}
+
+func TestASnapshotGivesBackItsReservation(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	fsys.SetCapacity(fsys.Used() + 1<<20)
+	s := model.disk.BeginSnapshot(model.state)
+	defer s.Release()
+	require.True(t, vfs.LacksSpace(s.Reserve(2<<20)))
+	require.NoError(t, s.Reserve(1<<20))
+	require.Equal(t, fsys.Capacity(), fsys.Used())
+	for done := false; !done; {
+		if !s.Taken() {
+			s.Take()
+		}
+		var err error
+		done, err = s.Write()
+		require.NoError(t, err)
+	}
+	require.Less(t, fsys.Used(), fsys.Capacity()-1<<19)
+	model.expectReopens(t, fsys)
+}

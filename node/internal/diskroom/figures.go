@@ -1,0 +1,82 @@
+package diskroom
+
+const (
+	// slackSegments is what the log takes beyond its records: the partly used segments at both ends, and the spare ones.
+	slackSegments = 4
+	// ampleBytes is more than the log grows while a snapshot is written.
+	ampleBytes = 2 << 30
+)
+
+// figures are the sizes from which the limits follow, in bytes.
+type figures struct {
+	segmentBytes  int64
+	snapshotsKept int64
+
+	latest  Reading
+	room    int64 // on the disk of the snapshots; 0 if it is unknown
+	logRoom int64 // the same for the log, if that has a disk of its own
+
+	savedFile int64 // the newest snapshot
+	savedTree int64 // its tree, in memory
+}
+
+func (f *figures) sharesDisk() bool { return f.latest.Snapshots.SameDisk(f.latest.Log) }
+
+// nextSnapshot estimates the size of a snapshot. It assumes that the tree has gained only what cannot be compressed.
+func (f *figures) nextSnapshot(treeBytes int64) int64 {
+	if treeBytes < f.savedTree {
+		return min(f.savedFile, treeBytes)
+	}
+	return f.savedFile + treeBytes - f.savedTree
+}
+
+// snapshotBytesMax returns how large a snapshot may be. Two of them leave a fifth of the room to the log. On a disk of only a
+// few segments, the slack would leave nothing, although the server works there for a while; so it gets a quarter.
+func (f *figures) snapshotBytesMax() int64 {
+	room := f.room
+	if f.sharesDisk() {
+		room -= slackSegments * f.segmentBytes
+	}
+	return max(room/5*2, f.room/4)
+}
+
+func (f *figures) treeBytesMax() int64 {
+	if f.room == 0 {
+		return 0
+	}
+	return max(1, f.snapshotBytesMax()+max(0, f.savedTree-f.savedFile))
+}
+
+// compressionIsUnknown reports whether a tree nears its limit with much data that no snapshot has had yet. A snapshot then
+// raises the limit by what it saves, before growth is refused.
+func (f *figures) compressionIsUnknown(treeBytes int64) bool {
+	if f.room == 0 {
+		return false
+	}
+	quarter := f.snapshotBytesMax() / 4
+	return treeBytes-f.savedTree > quarter && treeBytes > f.treeBytesMax()-quarter
+}
+
+// roomForLog returns what the records of the log may take beside this many bytes of snapshots.
+func (f *figures) roomForLog(snapshotBytes int64) (bytes int64, known bool) {
+	slack := slackSegments * f.segmentBytes
+	if f.sharesDisk() {
+		return f.room - snapshotBytes - slack, f.room > 0
+	}
+	return f.logRoom - slack, f.logRoom > 0
+}
+
+// logCrowds reports whether the log since the newest snapshot takes half of its room. The other half is for the records
+// that arrive while the next snapshot is written. Snapshots count as at least half of a shared disk, since the tree may grow.
+func (f *figures) logCrowds(logBytes, treeBytes int64) bool {
+	room, known := f.roomForLog(max(f.savedFile+f.nextSnapshot(treeBytes), f.room/2))
+	return known && logBytes >= max(room, f.segmentBytes)/2
+}
+
+// keptLogsCrowd is logCrowds for a server that keeps all its snapshots, each with its log. If these snapshots do not fit
+// anyway, an early one would only fill the disk sooner.
+func (f *figures) keptLogsCrowd(logBytes, treeBytes int64) bool {
+	count := f.snapshotsKept + 1 // with the one that is being written
+	room, known := f.roomForLog(count * f.nextSnapshot(treeBytes))
+	return known && room > 0 && logBytes >= max(room/count, f.segmentBytes/2)
+}

@@ -1,0 +1,149 @@
+package diskroom
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// Space is what a file system says about itself. It is zero if the file system does not say.
+type Space struct {
+	Free, Size int64
+	Device     uint64
+}
+
+// SameDisk reports whether two directories share their space. A quota can give them different sizes on one device.
+func (s Space) SameDisk(other Space) bool { return s.Device == other.Device && s.Size == other.Size }
+
+// Options say what a server does about a small disk. With the zero value, it does nothing.
+type Options struct {
+	// Space measures the file system of a path. It may block.
+	Space func(path string) Space
+	// Unlimited is set if an operator has chosen the limit of the tree. The disk then sets no limit, and kept snapshots
+	// stay: without a limit, a leak would use up their space too, and that space is the operator's last way out.
+	Unlimited bool
+}
+
+// Reading is one measurement of a server's two directories.
+type Reading struct {
+	Snapshots, Log          Space
+	SnapshotBytes, LogBytes int64 // the size of the server's own files
+}
+
+// readingsKept is the number of readings whose median counts, because files come and go during a measurement.
+const readingsKept = 3
+
+// Gauge knows the room of one server.
+type Gauge struct {
+	opt     Options
+	current atomic.Pointer[figures] // replaced with mu held
+
+	mu       sync.Mutex
+	readings []Reading // the newest last
+	// ranOut is set once an allocation has failed. Until then, a disk without a free byte gives no number, because some
+	// such disks take writes: ext4 does so for root.
+	ranOut atomic.Bool
+}
+
+// New returns the gauge of a server with these settings. It sets no limit until it has a reading.
+func New(o Options, segmentBytes int64, snapshotsKept int) *Gauge {
+	g := &Gauge{opt: o}
+	g.current.Store(&figures{segmentBytes: segmentBytes, snapshotsKept: int64(snapshotsKept)})
+	return g
+}
+
+// Protects reports whether the server limits the tree by the disks, and removes kept snapshots from a full disk. It does
+// both or neither, and so neither if the file system does not say its size.
+func (g *Gauge) Protects() bool {
+	return !g.opt.Unlimited && g.current.Load().latest.Snapshots.Size > 0
+}
+
+// Record adds a reading.
+func (g *Gauge) Record(r Reading) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.readings = append(g.readings[max(0, len(g.readings)+1-readingsKept):], r)
+	var snapshots, log []int64
+	for _, r := range g.readings {
+		own := r.SnapshotBytes
+		if r.Snapshots.SameDisk(r.Log) {
+			own += r.LogBytes
+		}
+		snapshots = append(snapshots, g.room(r.Snapshots, own))
+		log = append(log, g.room(r.Log, r.LogBytes))
+	}
+	f := *g.current.Load()
+	f.latest = r
+	f.room, f.logRoom = median(snapshots), median(log)
+	g.current.Store(&f)
+}
+
+// room returns the room on a disk where the server's files take this many bytes; 0 if that is unknown.
+func (g *Gauge) room(s Space, own int64) int64 {
+	if !g.believes(s) {
+		return 0
+	}
+	return s.Free + own
+}
+
+func (g *Gauge) believes(s Space) bool { return s.Free > 0 || s.Size > 0 && g.ranOut.Load() }
+
+func median(values []int64) int64 {
+	slices.Sort(values)
+	return values[len(values)/2]
+}
+
+// NoteRanOut says that an allocation has failed for lack of space.
+func (g *Gauge) NoteRanOut() { g.ranOut.Store(true) }
+
+// NoteSnapshot says how large the newest snapshot is, and how large its tree was.
+func (g *Gauge) NoteSnapshot(fileBytes, treeBytes int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	f := *g.current.Load()
+	f.savedFile, f.savedTree = fileBytes, treeBytes
+	g.current.Store(&f)
+}
+
+// Carries returns the size of the largest tree that this server's disk can carry; 0 if that is unknown.
+func (g *Gauge) Carries() int64 { return g.current.Load().treeBytesMax() }
+
+// TreeBytesMax returns this server's part in the cluster's limit. It is like Carries, but 0 if the server sets no limit.
+func (g *Gauge) TreeBytesMax() int64 {
+	if !g.Protects() {
+		return 0
+	}
+	return g.Carries()
+}
+
+// SnapshotDue reports whether the disk asks for a snapshot, given the bytes that were logged since the newest one.
+func (g *Gauge) SnapshotDue(logBytes, treeBytes int64) bool {
+	f := g.current.Load()
+	if g.opt.Unlimited {
+		return f.keptLogsCrowd(logBytes, treeBytes)
+	}
+	return f.logCrowds(logBytes, treeBytes) || f.compressionIsUnknown(treeBytes)
+}
+
+// WorthTrimming reports whether a server whose disk is full should write a snapshot in order to remove this much log.
+func (g *Gauge) WorthTrimming(logBytes int64) bool {
+	return g.Protects() && logBytes >= g.current.Load().segmentBytes/4
+}
+
+// Reservation returns how much space a snapshot of the tree should allocate before it begins, so that the log cannot take
+// that space. It is 0 if the disk has enough for both.
+func (g *Gauge) Reservation(treeBytes int64) int64 {
+	f := g.current.Load()
+	size := f.nextSnapshot(treeBytes)
+	if !g.Protects() || f.room == 0 || f.latest.Snapshots.Free > size+ampleBytes {
+		return 0
+	}
+	return size + size/64
+}
+
+// IsTight reports whether other programs can soon change what the server must do, so that it should measure often.
+func (g *Gauge) IsTight() bool {
+	r := g.current.Load().latest
+	isTight := func(s Space) bool { return s.Size > 0 && s.Free < ampleBytes }
+	return isTight(r.Snapshots) || isTight(r.Log)
+}

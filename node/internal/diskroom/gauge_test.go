@@ -1,0 +1,104 @@
+package diskroom
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const mib = 1 << 20
+
+// oneDisk returns a reading of a disk of 100 GiB with snapshots and log. The arguments are in MiB.
+func oneDisk(free, own int64) Reading {
+	space := Space{Free: free * mib, Size: 100 << 30, Device: 1}
+	return Reading{Snapshots: space, Log: space, SnapshotBytes: own * mib / 2, LogBytes: own * mib / 2}
+}
+
+func measured(o Options, readings ...Reading) *Gauge {
+	g := New(o, 64*mib, 3)
+	for _, r := range readings {
+		g.Record(r)
+	}
+	return g
+}
+
+func TestTheLimitFollowsFromTheRoom(t *testing.T) {
+	twoDisks := oneDisk(900, 200)
+	twoDisks.Log.Device = 2
+	for name, c := range map[string]struct {
+		readings []Reading
+		wantMiB  int64
+	}{
+		"no reading":             {nil, 0},
+		"no number":              {[]Reading{{}}, 0},
+		"an empty disk":          {[]Reading{oneDisk(1256, 0)}, 400},
+		"own files are room":     {[]Reading{oneDisk(6, 1250)}, 400},
+		"a few segments":         {[]Reading{oneDisk(36, 64)}, 25},
+		"the log is elsewhere":   {[]Reading{twoDisks}, 400},
+		"an outlier":             {[]Reading{oneDisk(1256, 0), oneDisk(1256, 0), oneDisk(10, 0)}, 400},
+		"another program's file": {[]Reading{oneDisk(1256, 0), oneDisk(1256, 0), oneDisk(100, 0), oneDisk(100, 0)}, 25},
+	} {
+		require.Equal(t, c.wantMiB*mib, measured(Options{}, c.readings...).TreeBytesMax(), name)
+	}
+}
+
+func TestADiskWithoutAFreeByteCountsOnceItHasRefusedAWrite(t *testing.T) {
+	g := measured(Options{}, oneDisk(0, 100))
+	require.Zero(t, g.TreeBytesMax())
+	g.NoteRanOut()
+	g.Record(oneDisk(0, 100))
+	require.EqualValues(t, 25*mib, g.TreeBytesMax())
+}
+
+func TestCompressionRaisesTheLimitBeforeItIsReached(t *testing.T) {
+	g := measured(Options{}, oneDisk(1256, 0))
+	require.False(t, g.SnapshotDue(0, 290*mib))
+	require.True(t, g.SnapshotDue(0, 310*mib))
+	g.NoteSnapshot(10*mib, 310*mib)
+	require.False(t, g.SnapshotDue(0, 310*mib))
+	require.EqualValues(t, 700*mib, g.TreeBytesMax())
+}
+
+func TestASnapshotIsDueBeforeTheLogFillsItsDisk(t *testing.T) {
+	twoDisks := oneDisk(50_000, 0)
+	twoDisks.Log = Space{Free: 1256 * mib, Size: 2 << 30, Device: 2}
+	for name, c := range map[string]struct {
+		opt             Options
+		reading         Reading
+		treeMiB, dueMiB int64
+	}{
+		"a small tree":        {Options{}, oneDisk(1256, 0), 1, 186},
+		"a tree at its limit": {Options{}, oneDisk(1256, 0), 400, 100},
+		"a disk for the log":  {Options{}, twoDisks, 400, 500},
+		"all snapshots stay":  {Options{Unlimited: true}, oneDisk(1256, 0), 100, 150},
+	} {
+		g := measured(c.opt, c.reading)
+		g.NoteSnapshot(c.treeMiB*mib, c.treeMiB*mib)
+		require.False(t, g.SnapshotDue(c.dueMiB*mib-1, c.treeMiB*mib), name)
+		require.True(t, g.SnapshotDue(c.dueMiB*mib, c.treeMiB*mib), name)
+	}
+}
+
+func TestAChosenLimitLeavesOnlyTheWarning(t *testing.T) {
+	g := measured(Options{Unlimited: true}, oneDisk(1256, 0))
+	require.False(t, g.Protects())
+	require.Zero(t, g.TreeBytesMax())
+	require.Zero(t, g.Reservation(400*mib))
+	require.False(t, g.SnapshotDue(800*mib, 400*mib), "an early snapshot would fill the disk sooner")
+	require.EqualValues(t, 400*mib, g.Carries())
+}
+
+func TestOnlyATightDiskGetsAReservation(t *testing.T) {
+	require.Zero(t, measured(Options{}, oneDisk(10_000, 0)).Reservation(64*mib))
+	require.EqualValues(t, 65*mib, measured(Options{}, oneDisk(1000, 0)).Reservation(64*mib))
+}
+
+func TestTheLowerLimitExplainsARefusal(t *testing.T) {
+	var l Limit
+	require.False(t, l.Explains(100, 100))
+	l.Set(100)
+	require.True(t, l.Explains(99, 200))
+	require.True(t, l.Explains(99, 0))
+	require.False(t, l.Explains(80, 80))
+	require.False(t, l.Explains(20, 200), "the leader must have less memory than this server")
+}

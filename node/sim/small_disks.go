@@ -1,0 +1,77 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"path"
+
+	"github.com/zabkeeper/zabkeeper/node/internal/diskroom"
+	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
+)
+
+// smallDisks are the settings of a run whose servers watch their disks. The zero value is a run in which they do not.
+type smallDisks struct {
+	watched bool
+	// hiddenBytes is the free space that a disk reports but does not have, as with a quota. With enough of it, servers
+	// refuse no growth, which only the clients of a scenario expect.
+	hiddenBytes int64
+}
+
+func (w *World) randomSmallDisks() smallDisks {
+	if w.randomStream(97).IntN(3) == 0 {
+		return smallDisks{}
+	}
+	return smallDisks{watched: true, hiddenBytes: 16 << 20}
+}
+
+func (s *server) roomOptions() diskroom.Options {
+	disks := s.w.params.smallDisks
+	if !disks.watched {
+		return diskroom.Options{}
+	}
+	return diskroom.Options{Space: func(string) diskroom.Space {
+		capacity := s.fs.Capacity()
+		return diskroom.Space{Free: max(0, capacity-s.fs.Used()) + disks.hiddenBytes, Size: capacity}
+	}}
+}
+
+// fillDisk lets another program fill a disk for a while, so that its server must remove kept files. Often the newest
+// snapshot has just rotted, or the power fails during the removal.
+func (w *World) fillDisk(s *server, r *rand.Rand) {
+	switch r.IntN(3) {
+	case 0:
+		s.removalCut = powerCut{armed: true, after: 1 + r.IntN(12), r: r}
+	case 1:
+		if s.up && s.disk.NewestSnapshot() != 0 && w.canLoseDirectory(s) {
+			if size, _ := s.fs.Stat(s.disk.NewestSnapshotFile()); size > 0 {
+				w.flip(s, s.disk.NewestSnapshotFile(), r.Int64N(size))
+			}
+		}
+	}
+	s.fs.SetCapacity(s.fs.Used() + r.Int64N(1<<10))
+	w.sched.after(1_000_000+r.Int64N(6_000_000), func() { s.fs.SetCapacity(1 << 40) })
+}
+
+// noteRemoval is called before a file is removed. If that is a snapshot which the settings would keep, a later one must be
+// good (rule keep-good-snapshots).
+func (s *server) noteRemoval(name string) {
+	z, isSnapshot := snapshot.ParseName(path.Base(name))
+	if !isSnapshot || !s.w.params.smallDisks.watched || s.newerSnapshots(z) >= snapshotsKept {
+		return
+	}
+	later, _ := snapshot.List(s.fs, "/data/snap") // newerSnapshots has checked for an error
+	if len(later) == 0 || later[0].Zxid == z || snapshot.Verify(s.fs, "/data/snap", path.Base(name)) != nil {
+		return // a snapshot that was never installed, or a damaged one
+	}
+	s.w.trace("server %d gives up the snapshot %s", s.id, z)
+	s.w.removals++
+	good := false
+	for _, info := range later {
+		good = good || info.Zxid > z && snapshot.Verify(s.fs, "/data/snap", info.Name) == nil
+	}
+	if !good {
+		s.w.fail("server %d removes the snapshot %s, although all later ones are damaged (keep-good-snapshots)", s.id, z)
+	}
+	if s.removalCut.armed && s.w.faulty && !s.power.armed {
+		s.power, s.removalCut = s.removalCut, powerCut{}
+	}
+}

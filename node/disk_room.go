@@ -31,9 +31,12 @@ func spaceOf(path string) diskroom.Space {
 	return diskroom.Space{Free: free, Size: size, Device: resources.Device(path)}
 }
 
-// watchRoom measures the server's room until it stops.
-func (n *Node) watchRoom() {
+// watchRoom measures the server's room and its audit log until the server stops.
+func (n *Node) watchRoom(space func(string) diskroom.Space) {
 	for {
+		if n.opt.AuditLog != nil {
+			n.measureAuditLog(space)
+		}
 		pause := measureDiskEvery
 		if n.disk.Room().IsTight() {
 			pause = measureTightDiskEvery

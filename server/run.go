@@ -283,6 +283,7 @@ func openAuditLog(o *node.Options, c *config.Config) (started, ended func(), err
 	if err != nil {
 		return nil, nil, err
 	}
+	o.AuditLog = log
 	var running atomic.Bool
 	started = sync.OnceFunc(func() {
 		running.Store(true)

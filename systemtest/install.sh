@@ -5,8 +5,8 @@
 set -euo pipefail
 packages=(default-jdk-headless maven python3-venv python3-kazoo python3-pure-sasl python3-kerberos zookeeper libcurator-recipes-java
   krb5-kdc krb5-admin-server krb5-user tmux zsh git chromium prometheus rpm gcc libc6-dev libssl-dev dpkg-dev debootstrap
-  systemd-container nftables iproute2 strace openssh-client qemu-user curl jq openssl valgrind sudo ansible-core)
-services=(krb5-kdc krb5-admin-server prometheus) # each has the name of its package
+  systemd-container nftables iproute2 strace openssh-client qemu-user curl jq openssl valgrind logrotate sudo ansible-core)
+services=(krb5-kdc krb5-admin-server prometheus logrotate) # each has the name of its package
 if [ $# -gt 0 ]; then
   packages=("$@")
   services=()
@@ -29,7 +29,7 @@ for service in "${services[@]}"; do installed "$service" || new_services+=("$ser
 disable_services() {
   local service
   for service in "${new_services[@]}"; do
-    rm -f /etc/systemd/system/*.wants/"$service.service"
+    rm -f /etc/systemd/system/*.wants/"$service".{service,timer}
     if [ -e "/etc/init.d/$service" ]; then update-rc.d "$service" disable >/dev/null 2>&1 || true; fi
   done
   rm -f "$policy"

@@ -19,9 +19,10 @@ const queuedMax = 100_000
 
 // Log is an open audit log. Any goroutine may call Add.
 type Log struct {
-	path   string
-	json   bool
-	report func(error)
+	path  string
+	json  bool
+	gaps  gaps
+	guard guard
 
 	mu      sync.Mutex
 	queued  []clients.Audited
@@ -33,15 +34,27 @@ type Log struct {
 	file *os.File // only the method run replaces it, with mu held
 }
 
-// Open opens the file at path, or creates it, and appends entries to it. The callback gets the errors of later writes.
+// Open opens the file at path, or creates it, and appends entries to it. The callback learns of lost entries, at most once
+// a minute.
 func Open(path string, json bool, report func(error)) (*Log, error) {
-	l := &Log{path: path, json: json, report: report, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	l := &Log{path: path, json: json, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	l.gaps.path, l.gaps.report = path, report
 	if err := l.reopen(); err != nil {
 		return nil, fmt.Errorf("audit log: %w", err)
 	}
 	go l.run()
 	return l, nil
 }
+
+// Path returns the path of the file.
+func (l *Log) Path() string { return l.path }
+
+// Lost returns how many entries the log has dropped, or failed to write.
+func (l *Log) Lost() uint64 { return l.gaps.total.Load() }
+
+// YieldWhen makes the log drop new entries while the function returns true, because its disk is needed for other files. The
+// function may block.
+func (l *Log) YieldWhen(mustYield func() bool) { l.guard.mustYield.Store(&mustYield) }
 
 // Add queues an entry and returns at once.
 func (l *Log) Add(e *clients.Audited) {
@@ -80,31 +93,39 @@ func (l *Log) Close() error {
 func (l *Log) run() {
 	defer close(l.done)
 	var spare []clients.Audited
-	for range l.wake {
+	for {
+		select {
+		case <-l.wake:
+		case <-l.gaps.quietUntil:
+			l.gaps.flush()
+			continue
+		}
 		l.mu.Lock()
 		batch, dropped, closed := l.queued, l.dropped, l.closed
 		l.queued, l.dropped = spare[:0], 0
 		l.mu.Unlock()
-		if err := l.write(batch, dropped); err != nil {
-			l.report(fmt.Errorf("lost %d entries of the audit log: %w", len(batch), err))
-		}
+		l.gaps.add(dropped, errSlowDisk)
+		l.gaps.add(l.write(batch))
 		clear(batch)
 		spare = batch
 		if cap(spare) > queuedMax/10 {
 			spare = nil
 		}
 		if closed {
+			l.gaps.flush()
 			return
 		}
 	}
 }
 
-func (l *Log) write(batch []clients.Audited, dropped int) error {
+// write appends entries to the file. It returns how many of them it has lost, and why.
+func (l *Log) write(batch []clients.Audited) (lost int, cause error) {
 	if l.moved() {
 		if err := l.reopen(); err != nil {
-			return err
+			return len(batch), err
 		}
 	}
+	now := time.Now()
 	w := bufio.NewWriterSize(l.file, 1<<16)
 	for i := range batch {
 		line := ""
@@ -113,12 +134,16 @@ func (l *Log) write(batch []clients.Audited, dropped int) error {
 		} else {
 			line = text(&batch[i])
 		}
+		if !l.guard.admits(now, len(line)) {
+			lost, cause = len(batch)-i, errNoSpace
+			break
+		}
 		_, _ = w.WriteString(line) // Flush returns the error
 	}
-	if dropped > 0 {
-		l.report(fmt.Errorf("the disk is too slow for the audit log: %d entries were dropped", dropped))
+	if err := w.Flush(); err != nil {
+		return len(batch), err
 	}
-	return w.Flush()
+	return lost, cause
 }
 
 // moved reports whether the path no longer leads to the open file. That happens when the log is rotated, which is done

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
@@ -151,8 +153,15 @@ func (s *Service) warnOfMemory(now time.Duration) {
 }
 
 func (s *Service) logNearLimit(u Usage) {
+	s.warningWithHolders(u).Str("setting", usage.Setting(u.Part)).EmbedObject(diagnosis.MemoryLow).
+		Msgf("the memory for the %s is %d%% full, and growth is refused at 100%%; 'zabkeeper top' shows who uses it",
+			u.Part, u.Bytes*100/u.Max)
+}
+
+// warningWithHolders begins a warning about a part, and names its largest users.
+func (s *Service) warningWithHolders(u Usage) *zerolog.Event {
 	h := s.Largest(u)
-	e := s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max).Str("setting", usage.Setting(u.Part))
+	e := s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max) //nolint:zerologlint // the caller sends it
 	if h.Subtree != "" {
 		e.Str("largest_subtree", h.Subtree).Int64("subtree_bytes", h.SubtreeBytes)
 	}
@@ -162,7 +171,5 @@ func (s *Service) logNearLimit(u Usage) {
 	if h.Session != 0 {
 		e.Str("session", fmt.Sprintf("0x%x", h.Session))
 	}
-	e.EmbedObject(diagnosis.MemoryLow)
-	e.Msgf("the memory for the %s is %d%% full, and growth is refused at 100%%; 'zabkeeper top' shows who uses it",
-		u.Part, u.Bytes*100/u.Max)
+	return e
 }

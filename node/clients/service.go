@@ -104,11 +104,12 @@ type Service struct {
 	releasedAt atomic.Int64
 
 	// Only the event loop uses these:
-	batch    batch
-	reports  lease.Reports
-	expiries clientlog.Expiries
-	policy   *policy.Policy             // the users and access rules as of the last Sweep
-	warnedAt [usage.Parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
+	batch         batch
+	reports       lease.Reports
+	expiries      clientlog.Expiries
+	policy        *policy.Policy             // the users and access rules as of the last Sweep
+	warnedAt      [usage.Parts]time.Duration // when each part was last logged as near its limit; 0 if it is not
+	disksWarnedAt time.Duration              // the same for the limit of the disks
 }
 
 // New returns a service without connections.
@@ -136,6 +137,8 @@ func New(o Options, loop Loop, shared *state.Shared, host worker.Host) *Service 
 		ServerZero:    o.ServerZero,
 		MemberList:    o.MemberList,
 		Log:           s.log,
+		TreeBytesMax:  o.TreeBytesMax,
+		DiskLimit:     shared.DiskLimit(),
 	}
 
 	shared.Current().Results = resulthistory.New(o.ResultHistoryBytes, shared.Current().Zxid)

@@ -29,7 +29,8 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 	s.reconnectRefusedClients()
 	s.sampler.Rotate(now)
 	s.applyReloadedPolicy()
-	s.warnOfMemory(now) // this warning explains the refusals that Flush logs, so it comes first
+	s.warnOfMemory(now) // these warnings explain the refusals that Flush logs, so they come first
+	s.warnOfDisks(now)
 	s.log.Flush()
 	return activeSessions
 }

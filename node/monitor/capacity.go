@@ -46,6 +46,9 @@ func (m *Monitor) warning() string {
 			full = append(full, fmt.Sprintf("the %s is %d%% full", usage.Part, usage.Bytes*100/usage.Max))
 		}
 	}
+	if disks, _ := m.diskUsage(); disks.NearLimit() && len(full) == 0 {
+		return describeDiskUsage(disks, "the disks") + "; see 'zabkeeper top'"
+	}
 	if len(full) == 0 {
 		return ""
 	}

@@ -138,6 +138,7 @@ func (m *Monitor) measurements() (list measurements) {
 	list.gauge("uptime", time.Since(m.started).Milliseconds())
 	m.countState(&list)
 	m.countMemory(&list)
+	m.countDisks(&list)
 	list.gauge("open_file_descriptor_count", openFiles())
 	list.gauge("max_file_descriptor_count", uint64(resources.Descriptors()))
 	countTraffic(&list, &requests)

@@ -38,7 +38,9 @@ func (m *Monitor) observe(asker *clients.Conn) observations {
 	now := m.counts()
 	m.observeService(&found)
 	m.observeMemory(&found, now)
+	m.observeDiskLimit(&found, now)
 	m.observeSpace(&found)
+	m.observeAuditLog(&found)
 	m.observeFiles(&found)
 	for _, c := range m.certificates() {
 		if c.Rejected != "" {

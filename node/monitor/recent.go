@@ -9,6 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 	"github.com/zabkeeper/zabkeeper/node/latency"
 )
 
@@ -29,6 +30,7 @@ type counts struct {
 	elections, pauses, expired uint64
 	syncs, writes              durations
 	refused                    map[clients.Part]uint64
+	refusedForDisks            uint64
 }
 
 // durations counts all measured durations, and the slow ones among them.
@@ -65,6 +67,7 @@ func (m *Monitor) counts() counts {
 		writes:    countSlow(m.clients.Counters.Writes.Get(), slowWrite),
 		refused:   map[clients.Part]uint64{},
 	}
+	c.refusedForDisks = counters.DiskRefused.Of(m.clientCounters()).Load()
 	for part := range m.clients.Counters.GrowthRefused {
 		c.refused[clients.Part(part)] = m.clients.Counters.GrowthRefused[part].Load()
 	}

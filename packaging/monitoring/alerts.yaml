@@ -207,6 +207,32 @@ groups:
           code: memory_full
           description: "Run 'zabkeeper top' to see who uses the memory. Free some of it, or raise the limit."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#memory-runs-out
+      - alert: ZabkeeperDisksRefuseGrowth
+        expr: increase(disk_growth_refused_total{job="zabkeeper"}[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes, because the tree is as large as the disks can carry"
+          code: disk_limit
+          description: "Run 'zabkeeper top' to find the subtree that has grown. If it is not needed, remove it with 'zabkeeper deleteall'. Otherwise enlarge the disks."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-full
+      - alert: ZabkeeperTreeNearDiskLimit
+        expr: max by (cluster, instance) (trouble{job="zabkeeper", code=~"disk_limit|disk_limit_near"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The tree is getting too large for the disk of {{ $labels.instance }}"
+          code: disk_limit_near
+          description: "Run 'zabkeeper top' to find the subtree that has grown. If it is not needed, remove it with 'zabkeeper deleteall'. Otherwise enlarge the disks."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-full
+      - alert: ZabkeeperAuditLogLarge
+        expr: max by (cluster, instance) (trouble{job="zabkeeper", code="audit_log_large"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The audit log of {{ $labels.instance }} is filling the data's disk"
+          code: audit_log_large
+          description: "Rotate the audit log, and move its older files to another disk. Before the disk is full, the server drops new entries."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-full
       - alert: ZabkeeperDiskSpace
         # A tenth of the disk, but at most 5 GiB; or less than two more snapshots and two files of the log.
         expr: >-

@@ -17,6 +17,7 @@ const (
 	NoLeader           Code = "no_leader"
 	WritesWait         Code = "writes_wait"
 	MemoryFull         Code = "memory_full"
+	DiskLimit          Code = "disk_limit"
 	DataDamaged        Code = "data_damaged"
 	TwoClusters        Code = "two_clusters"
 	TreesDiffer        Code = "trees_differ"
@@ -29,6 +30,8 @@ const (
 	NotInSync          Code = "not_in_sync"
 	NoSpare            Code = "no_spare"
 	MemoryLow          Code = "memory_low"
+	DiskLimitNear      Code = "disk_limit_near"
+	AuditLogLarge      Code = "audit_log_large"
 	DiskLow            Code = "disk_low"
 	FilesLow           Code = "files_low"
 	RenewalRejected    Code = "renewal_rejected"
@@ -79,6 +82,9 @@ type Entry struct {
 	Next     string
 }
 
+const shrinkTheTree = "Run 'zabkeeper top' to find the subtree that has grown. " +
+	"If it is not needed, remove it with 'zabkeeper deleteall'. Otherwise enlarge the disks."
+
 // Catalogue has all codes, the most urgent first, and causes before their effects.
 var Catalogue = []Entry{
 	{DiskFull, Critical, "a-disk-is-full", "A disk is full.",
@@ -96,6 +102,8 @@ var Catalogue = []Entry{
 		"Check the disks and the network of the servers that lag."},
 	{MemoryFull, Critical, "memory-runs-out", "A memory limit is reached, and requests are refused.",
 		"Run 'zabkeeper top' to see who uses the memory. Free some of it, or raise the limit."},
+	{DiskLimit, Critical, "a-disk-is-full", "The tree is as large as the disks can carry, and growth is refused.",
+		shrinkTheTree},
 	{DataDamaged, Critical, "a-server-does-not-serve-clients", "Stored data is damaged.",
 		"Read the server's log. Do not restart it, because it repairs the data from its memory."},
 	{TwoClusters, Critical, "a-server-does-not-serve-clients", "The servers belong to different clusters, so their clients see different trees.",
@@ -127,6 +135,10 @@ var Catalogue = []Entry{
 		"Keep the remaining servers running, and repair the others. 'zabkeeper status' shows why they do not count."},
 	{MemoryLow, Warning, "memory-runs-out", "Memory is running out.",
 		"Run 'zabkeeper top' to see who uses the memory. Growth is refused at 100%."},
+	{DiskLimitNear, Warning, "a-disk-is-full", "The tree is getting too large for a disk.",
+		shrinkTheTree},
+	{AuditLogLarge, Warning, "a-disk-is-full", "The audit log is filling the data's disk.",
+		"Rotate the audit log, and move its older files to another disk. Before the disk is full, the server drops new entries."},
 	{DiskLow, Warning, "a-disk-is-full", "A disk is nearly full.",
 		"Enlarge the disk, or remove other programs' files from it. Writes wait when most servers have a full disk."},
 	{FilesLow, Warning, "file-descriptors-run-out", "File descriptors are running out.",

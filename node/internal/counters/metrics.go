@@ -29,6 +29,7 @@ var (
 	TooCostly     = declare("large_writes_refused", func(c *Counters) *atomic.Uint64 { return &c.TooCostly })
 	TooManyOwned  = declare("ephemerals_refused", func(c *Counters) *atomic.Uint64 { return &c.TooManyOwned })
 	ReplaysShort  = declare("watch_replays_short", func(c *Counters) *atomic.Uint64 { return &c.ReplaysShort })
+	DiskRefused   = declare("disk_growth_refused", nil)
 )
 
 const metricsMax = 32

@@ -162,6 +162,20 @@ var (
 	}
 )
 
+// The limit that the disks set for the tree.
+var (
+	TreeFillsDisks = &Refusal{
+		message: "a write was refused, because the tree is as large as the disks can carry",
+		metric:  counters.DiskRefused,
+		code:    diagnosis.DiskLimit,
+	}
+	DiskReserveUsedUp = &Refusal{
+		message: "a client was disconnected, because the tree is as large as the disks can carry, and the reserve for locks is used up",
+		metric:  counters.DiskRefused,
+		code:    diagnosis.DiskLimit,
+	}
+)
+
 // Memory limits.
 var (
 	TreeFull = atLimit(usage.Tree,

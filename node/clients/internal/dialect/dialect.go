@@ -10,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/identity"
+	"github.com/zabkeeper/zabkeeper/node/internal/diskroom"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -20,6 +21,10 @@ type Settings struct {
 	ServerZero    bool // clients know the server wire.NumberOfZero as 0
 	MemberList    memberlist.Policy
 	Log           *clientlog.Log
+
+	// The two limits of the tree, which tell why the leader has refused growth.
+	TreeBytesMax int64
+	DiskLimit    *diskroom.Limit
 }
 
 // Client is the dialect of one connection.

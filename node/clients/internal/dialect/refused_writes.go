@@ -30,7 +30,7 @@ func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree
 		_ = c.who.Require(auth.Manage)
 	}
 	if why, refused := txn.Refused(); refused && res.Err == wire.ErrMarshalling {
-		c.explainLeader(why, res)
+		c.explainLeader(why, res, t)
 		return why == tree.RefusedShare
 	}
 	index, failed := failedResult(res)
@@ -59,13 +59,17 @@ func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree
 }
 
 // explainLeader is ExplainFailure for a write that the leader has refused.
-func (c *Client) explainLeader(why tree.Refusal, res *tree.Result) {
+func (c *Client) explainLeader(why tree.Refusal, res *tree.Result, t *tree.Tree) {
+	full, usedUp := clientlog.TreeFull, clientlog.ReserveUsedUp
+	if c.settings.DiskLimit.Explains(t.Bytes(), c.settings.TreeBytesMax) {
+		full, usedUp = clientlog.TreeFillsDisks, clientlog.DiskReserveUsedUp
+	}
 	switch why {
 	case tree.RefusedGrowth, tree.RefusedShare:
-		c.who.Refuse(clientlog.TreeFull, clientlog.Details{})
+		c.who.Refuse(full, clientlog.Details{})
 		res.Err = c.MemoryLimitCode()
 	case tree.RefusedReserve:
-		c.who.Refuse(clientlog.ReserveUsedUp, clientlog.Details{})
+		c.who.Refuse(usedUp, clientlog.Details{})
 		if c.SurvivesReconnect() {
 			res.Err = ErrNoReply
 		}

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node/audit"
+	"github.com/zabkeeper/zabkeeper/node/internal/diskroom"
+)
+
+// onDisksWith lets the servers watch disks that report this much free space.
+func onDisksWith(free *atomic.Int64) func(*Options) {
+	return func(o *Options) {
+		o.WatchDisk = true
+		o.diskSpace = func(string) diskroom.Space { return diskroom.Space{Free: free.Load(), Size: 1 << 40} }
+	}
+}
+
+// leakUntilRefused creates up to 100 znodes of 100 kB that cannot be compressed.
+func leakUntilRefused(t *testing.T, session *client.Client, prefix string) error {
+	value := make([]byte, 100_000)
+	for i := range 100 {
+		_, _ = rand.Read(value) // never fails
+		if _, err := session.Create(t.Context(), fmt.Sprint(prefix, i), value, client.CreateOptions{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func awaitAnswer(t *testing.T, n *Node, word, want string) {
+	t.Helper()
+	require.Eventually(t, func() bool { return strings.Contains(n.word(word), want) }, time.Minute, 20*time.Millisecond, "%s lacks %q", word, want)
+}
+
+func TestAFollowerTellsARefusalForTheDisksFromOneForMemory(t *testing.T) {
+	t.Parallel()
+	var free atomic.Int64
+	free.Store(1 << 20)
+	c := newCluster(t, 3, onDisksWith(&free), func(o *Options) { o.SegmentBytes = 4 << 20 })
+	c.awaitServing()
+	follower := c.nodes[c.follower()]
+	session := c.dialServer(c.follower())
+	require.ErrorIs(t, leakUntilRefused(t, session, "/leak"), client.ErrQuotaExceeded)
+	awaitAnswer(t, follower, "self", `"disk_limit"`)
+	require.NotContains(t, follower.word("self"), "memory_")
+	require.Contains(t, follower.word("srvr"), "that the disks can carry")
+	require.Contains(t, follower.word("mntr"), "zk_disk_growth_refused\t1\n")
+	require.Contains(t, follower.word("mntr"), "zk_tree_growth_refused\t0\n")
+
+	free.Store(1 << 30)
+	require.Eventually(t, func() bool {
+		_, err := session.Create(t.Context(), "/more", make([]byte, 500_000), client.CreateOptions{})
+		return err == nil
+	}, time.Minute, 100*time.Millisecond)
+}
+
+func TestAChosenLimitOnlyWarnsOfTheDisk(t *testing.T) {
+	t.Parallel()
+	var free atomic.Int64
+	free.Store(1 << 20)
+	c := newCluster(t, 1, onDisksWith(&free), func(o *Options) { o.TreeBytesMax = 1 << 30 })
+	c.awaitServing()
+	require.NoError(t, leakUntilRefused(t, c.dialServer(0), "/leak"))
+	awaitAnswer(t, c.nodes[0], "self", `"disk_limit_near"`)
+}
+
+func TestTheAuditLogYieldsToTheData(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "audit.log")
+	require.NoError(t, os.WriteFile(path, make([]byte, 1<<20), 0o600))
+	log, err := audit.Open(path, false, func(error) {})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, log.Close()) })
+	var free atomic.Int64
+	free.Store(1500 << 10)
+	c := newCluster(t, 1, onDisksWith(&free), func(o *Options) { o.Audit, o.AuditLog = log.Add, log })
+	c.awaitServing()
+	awaitAnswer(t, c.nodes[0], "self", `"audit_log_large"`)
+	require.Contains(t, c.nodes[0].word("self"), "audit.log has 1 MiB")
+	require.Zero(t, log.Lost())
+
+	free.Store(500 << 10)
+	session := c.dialServer(0)
+	require.Eventually(t, func() bool {
+		_, err := session.Set(t.Context(), "/", nil, client.AnyVersion)
+		return err == nil && log.Lost() > 0
+	}, time.Minute, 20*time.Millisecond)
+	require.NotContains(t, c.nodes[0].word("mntr"), "zk_audit_entries_lost\t0\n")
+}

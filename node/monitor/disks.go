@@ -1,0 +1,70 @@
+package monitor
+
+import (
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
+	"github.com/zabkeeper/zabkeeper/node/internal/diskroom"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
+)
+
+// diskUsage compares the tree with what the disks of a quorum can carry, and with what this server's own disk can.
+func (m *Monitor) diskUsage() (cluster, own usage.Usage) {
+	m.state.RLock()
+	bytes := m.state.Current().Tree.Bytes()
+	m.state.RUnlock()
+	return usage.Usage{Bytes: bytes, Max: m.state.DiskLimit().Bytes()}, usage.Usage{Bytes: bytes, Max: m.disk.Room().Carries()}
+}
+
+func describeDiskUsage(u usage.Usage, disks string) string {
+	return fmt.Sprintf("the tree takes %d%% of the %d MiB that %s can carry", u.Bytes*100/u.Max, u.Max>>20, disks)
+}
+
+// observeDiskLimit reports a tree that is too large for the disks, or nearly so. A follower needs a refusal as evidence,
+// because its leader may not apply the limit.
+func (m *Monitor) observeDiskLimit(found *observations, now counts) {
+	cluster, own := m.diskUsage()
+	if !cluster.NearLimit() {
+		if own.NearLimit() {
+			found.add(diagnosis.DiskLimitNear, "%s, and growth is not refused for this disk", describeDiskUsage(own, "its own disk"))
+		}
+		return
+	}
+	evidence := describeDiskUsage(cluster, "the disks")
+	if refused := now.refusedForDisks - m.recent.since(shortWindow).refusedForDisks; refused > 0 {
+		found.add(diagnosis.DiskLimit, "%s, and %s refused in the last %s", evidence, requestsWere(refused), minutes(shortWindow))
+	} else if cluster.Bytes >= cluster.Max && role.Role(m.engine.Role().Mode).Leads() {
+		found.add(diagnosis.DiskLimit, "%s", evidence)
+	} else {
+		found.add(diagnosis.DiskLimitNear, "%s, and growth is refused at 100%%", evidence)
+	}
+}
+
+func (m *Monitor) auditStatus() diskroom.AuditStatus {
+	if m.opt.Audit == nil {
+		return diskroom.AuditStatus{}
+	}
+	return m.opt.Audit()
+}
+
+func (m *Monitor) observeAuditLog(found *observations) {
+	a := m.auditStatus()
+	if !m.disk.Room().AuditIsLarge(a.AuditFile) {
+		return
+	}
+	evidence := fmt.Sprintf("%s has %d MiB, and the data's disk has %d MiB left", a.Path, a.Bytes>>20, a.Disk.Free>>20)
+	if a.Lost > 0 {
+		evidence += fmt.Sprintf("; entries lost since the start: %d", a.Lost)
+	}
+	found.add(diagnosis.AuditLogLarge, "%s", evidence)
+}
+
+// countDisks adds the limit that the disks set for the tree, and the entries that the audit log has lost.
+func (m *Monitor) countDisks(list *measurements) {
+	if m.standIn != nil {
+		return
+	}
+	list.gauge("disk_tree_bytes_max", m.state.DiskLimit().Bytes())
+	list.counter("audit_entries_lost", m.auditStatus().Lost)
+}

@@ -108,3 +108,25 @@ func TestCertMakesOnlyWhatIsNeeded(t *testing.T) {
 		expect("", 1, "", "but no ca.pem")
 	}
 }
+
+// TestCertForeign: the certificates of other machines are found without the authority's key.
+func TestCertForeign(t *testing.T) {
+	dir := t.TempDir()
+	nodes := filepath.Join(t.TempDir(), "nodes.txt")
+	cert := func(table string, flags ...string) string {
+		t.Helper()
+		require.NoError(t, os.WriteFile(nodes, []byte(table), 0o600))
+		status, stdout, stderr := run("", append([]string{"cert", "--nodes", nodes, "--dir", dir}, flags...)...)
+		require.Zero(t, status, stderr)
+		return stdout
+	}
+	const production = "1 10.0.0.1 7101 7201 2181\n2 two.example.org 7101 7201 2181\n"
+	require.Empty(t, cert(production, "--foreign"))
+	require.NoFileExists(t, filepath.Join(dir, "ca.pem"))
+	cert(production)
+	require.NoError(t, os.Remove(filepath.Join(dir, "ca-key.pem")))
+
+	require.Empty(t, cert(production+"3 10.0.0.3 7101 7201 2181\n", "--foreign"))
+	require.Equal(t, "server-1.pem was made for 10.0.0.1\nserver-2.pem was made for two.example.org\n",
+		cert("1 10.0.0.4 7101 7201 2181\n", "--foreign"))
+}

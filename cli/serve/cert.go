@@ -3,6 +3,7 @@ package serve
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
@@ -25,6 +27,7 @@ type certRequest struct {
 	clients, hosts []string
 	days           int
 	ifNeeded       bool
+	foreign        bool
 }
 
 func newCertCommand(env *cluster.Environment) *cobra.Command {
@@ -57,6 +60,9 @@ servers, because its holder can create certificates.`,
 			if r.days < 1 {
 				return errors.New("--days: at least 1")
 			}
+			if r.foreign {
+				return r.printForeign(env)
+			}
 			return r.run(env)
 		},
 	}
@@ -68,7 +74,31 @@ servers, because its holder can create certificates.`,
 	f.StringSliceVar(&r.clients, "client", []string{"client"}, "names of clients: the subject is CN=NAME")
 	f.IntVar(&r.days, "days", 365, "how long the certificates are valid")
 	f.BoolVar(&r.ifNeeded, "if-needed", false, "make only the certificates that are missing, lack a name or expire soon")
+	f.BoolVar(&r.foreign, "foreign", false, "make nothing, and list the servers' certificates that are for other machines than those of --nodes")
+	flagcheck.Declare(c, flagcheck.With("foreign").Reads("foreign nodes dir"))
 	return c
+}
+
+// printForeign shows whether the directory has served another cluster. It needs no key of the authority.
+func (r *certRequest) printForeign(env *cluster.Environment) error {
+	if r.nodes == "" {
+		return errors.New("--foreign compares the certificates with a node table; name that with --nodes")
+	}
+	table, err := config.LoadTable(r.nodes)
+	if err != nil {
+		return console.Exit(console.StatusUsage, err)
+	}
+	if _, err := os.ReadDir(r.dir); err != nil {
+		return console.Failed(err)
+	}
+	hosts := map[string]string{}
+	for _, row := range table.Rows {
+		hosts[certificates.ServerFile(row.ID)] = row.Host
+	}
+	for _, line := range certificates.Foreign(r.dir, hosts) {
+		_, _ = fmt.Fprintln(env.Stdout, line)
+	}
+	return nil
 }
 
 func (r *certRequest) run(env *cluster.Environment) error {

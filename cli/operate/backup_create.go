@@ -140,8 +140,16 @@ func (m *backupMaker) createOnce(ctx context.Context) error {
 // repeat calls the function 'work' again and again until ctx ends. After a success it waits for the given period. After
 // a failure it backs off, but never for longer than that period.
 func (m *backupMaker) repeat(ctx context.Context, period time.Duration, work func(context.Context) error) error {
+	// The first backup may take long, so say early that it has begun. The Ansible collection waits for these words.
+	isProven := false
+	m.joinFlags.OnAdmitted = func() {
+		if !isProven {
+			backupPrinter(m.env)("reading from the cluster")
+		}
+	}
 	for retry := retryDelayMin; ; {
 		err := work(ctx)
+		isProven = err == nil
 		// After a signal, leave the error as it is, because it decides the exit status below.
 		if ctx.Err() == nil {
 			err = m.explainSpace(ctx, err)

@@ -107,5 +107,6 @@ func (r *restorer) describeDirectory(plan *server.Plan, load func() (backup.Load
 		"dry_run": true,
 		"as_of":   backup.FormatTime(state.At),
 		"nodes":   state.Tree.NodeCount(),
+		"zxid":    state.Zxid.String(),
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,6 +51,21 @@ func TestBackupTakesNoMembersPlace(t *testing.T) {
 	if !strings.Contains(log(), `"id":4,`) {
 		t.Error("the new server is not number 4")
 	}
+}
+
+// TestBackupsTellDeploymentTools covers what the Ansible collection reads: that a service has reached the cluster,
+// which it says only once, and the zxid that a restore would begin with.
+func TestBackupsTellDeploymentTools(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	log := background(t, "backup", "create", "--every", "100ms", s.backups, s.Addresses()[0])
+	processes.Eventually(t, "there are three backups", func() bool { return strings.Count(log(), "up to") >= 3 })
+	require.Equal(t, 1, strings.Count(log(), "reading from the cluster"))
+
+	first := regexp.MustCompile(`(\S+)  \d+ nodes.* up to (0x[0-9a-f]+)`).FindStringSubmatch(log())
+	preview, err := processes.Run("backup", "restore", "--dry-run", "--data", t.TempDir(), "--id", "1", "-o", "json", first[1])
+	require.NoError(t, err)
+	require.Contains(t, preview, `"zxid":"`+first[2]+`"`)
 }
 
 // TestBackupAtLocalhostOfFollower: the leader is on another machine.

@@ -28,6 +28,11 @@ contents:
   - dst: /etc/zabkeeper
     type: dir
     packager: deb
+  - src: packaging/needrestart.conf
+    dst: /etc/needrestart/conf.d/zabkeeper.conf
+    type: config
+    file_info: {mode: 0644}
+    packager: deb
   - src: LICENSE
     dst: /usr/share/doc/zabkeeper/copyright
   - src: /usr/share/zsh/site-functions/_zabkeeper

@@ -2,7 +2,7 @@ namespace: zabkeeper
 name: cluster
 version: 0.15.0
 readme: README.md
-description: Runs a zabkeeper cluster on machines of Debian's family
+description: Runs a zabkeeper cluster on machines of Debian's or Red Hat's family
 authors: [The zabkeeper authors]
 license: [Apache-2.0]
 tags: [database, infrastructure, zookeeper]

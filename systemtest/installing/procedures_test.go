@@ -51,7 +51,7 @@ func TestEveryProcedureIsFollowed(t *testing.T) {
 
 // serviceTrial takes testdata/reader.go through a restart of each server, and through a pause that outlasts its session.
 const serviceTrial = `
-go build -o reader/reader ./reader
+cp -r reader ~/zabkeeper && go -C ~/zabkeeper build -o "$PWD/reader/reader" ./reader
 ZABKEEPER_CERT=tls/client.pem ZABKEEPER_AUTH='sasl:app:change me' reader/reader >reader/log 2>&1 & echo $! >reader/pid
 await_sessions() { until [ $(grep -c 'reading in session' reader/log) -ge $1 ]; do kill -0 $(cat reader/pid) || { cat reader/log; return 1; }; sleep 0.2; done; }
 await_sessions 1

@@ -214,6 +214,7 @@ func TestAdoption(t *testing.T) {
 			r.write(b)
 		}
 	}
+	o.must("sed -i 's,^zabkeeper_package=,&bin/packages/,' hosts") // that tutorial's folder is the clone
 	o.try(
 		"start_clients",
 		"old_cluster_keeps_its_files",

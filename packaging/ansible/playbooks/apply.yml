@@ -37,6 +37,10 @@
     - name: Queue the servers
       ansible.builtin.import_tasks: tasks/queue.yml
 
+    - name: Fetch the package's program
+      ansible.builtin.include_tasks: tasks/program.yml
+      when: not zk.absent
+
     - name: Check the files
       ansible.builtin.include_tasks: tasks/check.yml
       when: not zk.absent
@@ -122,11 +126,7 @@
       ansible.builtin.include_tasks: tasks/backup.yml
       when: zabkeeper_backup is defined or zk.backup_enabled
 
-    - name: Require that no machine was missed
-      ansible.builtin.assert:
-        that: zk_missed | length == 0
-        fail_msg: >-
-          These machines do not answer, and keep their old passwords and rules: {{ zk_missed | join(', ') }}.
-          Run the playbook again when they are back.
-        quiet: true
-      run_once: true
+    - name: Give the verdict
+      ansible.builtin.import_tasks: tasks/verdict.yml
+      vars:
+        zk_runs_backups: "{{ zabkeeper_backup is defined }}"

@@ -17,14 +17,8 @@
   become: true
   gather_facts: false
   strategy: linear
-  vars_files: [vars/main.yml]
+  vars_files: [vars/main.yml, vars/recover.yml]
   any_errors_fatal: true
-  vars:
-    zk_saved: saved-{{ zabkeeper_recovery | default('') }}
-    zk_source: "{{ (zabkeeper_source | default('')).partition(':') | list }}"
-    zk_restore_flags: "{{ (zabkeeper_restore_flags | default('')).split() }}"
-    zk_begun: "{{ zk_seen | selectattr('saved', 'contains', zk_saved) | list }}"
-    zk_restored: "{{ zk_begun | selectattr('number') | list | length > 0 }}"
   tasks:
     - name: Check the inventory
       ansible.builtin.import_tasks: tasks/inventory.yml
@@ -45,10 +39,14 @@
     - name: Require every machine
       ansible.builtin.import_tasks: tasks/everyone.yml
 
+    - name: Check the flags of the restore
+      ansible.builtin.include_tasks: tasks/restore_flags.yml
+      when: inventory_hostname == zk_source[0]
+
     - name: Refuse the name of an earlier recovery
       ansible.builtin.assert:
         that: not zk_restored or zk_leader | length > 0 or zk_wanted | map(attribute='host') | difference(zk_hosts) | length == 0
-        fail_msg: The recovery {{ zabkeeper_recovery }} has already restored its data. For another disaster, choose another name.
+        fail_msg: "{{ zk_already_restored }}"
         quiet: true
       vars:
         zk_hosts: "{{ zk_begun | map(attribute='host') | list }}"
@@ -56,7 +54,7 @@
 
     - name: Leave a restored cluster alone
       ansible.builtin.debug:
-        msg: The recovery {{ zabkeeper_recovery }} has already restored its data. For another disaster, choose another name.
+        msg: "{{ zk_already_restored }}"
       run_once: true
       when: zk_restored
 

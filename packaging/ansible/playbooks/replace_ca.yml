@@ -39,6 +39,28 @@
       ansible.builtin.include_tasks: tasks/same_ca.yml
       when: not zk.absent and (zk_tls ~ '/ca.pem') is file
 
+    - name: Refuse to replace encrypted files with keys in the clear
+      ansible.builtin.assert:
+        that: zk_in_the_way | length == 0
+        fail_msg: >-
+          Nothing was changed, because Vault has encrypted files that this playbook must read or replace.
+          In {{ zk_folder }}, run 'ansible-vault decrypt {{ zk_in_the_way | join(' ') }}'. Run the playbook again, and then
+          encrypt the keys in tls and old-tls-*.
+        quiet: true
+      vars:
+        zk_in_the_way: "{{ lookup('ansible.builtin.template', 'to_decrypt.j2') | from_yaml or [] }}"
+      run_once: true
+
+    - name: Ask before the holders of the old folder are locked out
+      ansible.builtin.include_tasks: tasks/ask.yml
+      vars:
+        zk_stakes:
+          - "{{ zk_tls }}/ca.pem is missing. A checkout usually lacks tls: if a copy exists anywhere, stop, and bring it here."
+          - >-
+            Going on gives {{ zk_wanted | map(attribute='host') | join(', ') }} a new CA, and restarts them. That locks out
+            every application, and every other copy of the folder, until it gets new certificates. Only admin and client get one now.
+      when: (zk_tls ~ '/ca.pem') is not file
+
     - name: End a preview here, because the rest needs the new CA
       ansible.builtin.meta: end_play
       when: ansible_check_mode
@@ -109,3 +131,8 @@
       delegate_to: localhost
       run_once: true
       changed_when: true
+
+    - name: Give the verdict
+      ansible.builtin.import_tasks: tasks/verdict.yml
+      vars:
+        zk_runs_backups: "{{ zabkeeper_backup is defined and zk.backup_enabled }}"

@@ -156,7 +156,7 @@ END
 second_run_changes_nothing() {
   before=$(state)
   { grep -v '^10' hosts; grep '^10' hosts | tac; } >reordered
-  ansible-playbook -i reordered packaging/ansible/playbooks/apply.yml | tee said
+  ansible-playbook -i reordered ~/zabkeeper/packaging/ansible/playbooks/apply.yml | tee said
   test "$(grep -c 'changed=0 .*failed=0' said)" = 3
   test "$before" = "$(state)"
 }
@@ -188,7 +188,7 @@ refuses_mistakes_in_files() {
   fails_with 'unknown key' play apply
   rm server-3.toml
   refused 'passwords.toml' 's/carol-secret-2"/carol-secret-2/' passwords.toml
-  fails_with 'not support the .rpm' play apply -e 'zabkeeper_package=bin/packages/*.rpm'
+  fails_with 'has no rpm' play apply -e 'zabkeeper_package=~/zabkeeper/bin/packages/*.rpm'
   test "$before" = "$(state)"
 }
 
@@ -202,7 +202,7 @@ refuses_unusable_certificates() {
   fails_with 'contains no certificate' play apply
   mv server-1.pem ca-key.pem tls
   fails_with 'has no CA that' play apply -e "zabkeeper_folder=$(mkdir other && cp -r cluster.toml other && cp -r foreign other/tls && echo "$PWD/other")" \
-    -e "zabkeeper_package=$PWD/bin/packages/*.deb"
+    -e "zabkeeper_package=$PWD/*.deb"
   rm -r foreign other
   test "$before" = "$(state)"
 }
@@ -217,7 +217,7 @@ refuses_another_inventory() {
 }
 
 install_package_on() {
-  ssh "$1" 'cat >zabkeeper.deb' <bin/packages/*.deb
+  ssh "$1" 'cat >zabkeeper.deb' <./*.deb
   on "$1" 'dpkg -i zabkeeper.deb'
 }
 
@@ -246,7 +246,7 @@ limit_changes_one_server() {
 # A sidecar with a login can move clients that have logged in.
 give_sidecar_a_login() {
   echo 'Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="app" password="pw"; };' >/etc/zabkeeper/app.conf
-  sed -i 's,--keep-connections,& --jaas /etc/zabkeeper/app.conf,' packaging/sidecar/zabkeeper-sidecar.service
+  sed -i 's,--keep-connections,& --jaas /etc/zabkeeper/app.conf,' /usr/share/doc/zabkeeper/packaging/sidecar/zabkeeper-sidecar.service
 }
 
 # The sidecar must hide these restarts from a client without a certificate.
@@ -373,7 +373,8 @@ undo_subtree() {
 replaces_lost_certificates() {
   cp tls/shop.pem shop.pem
   rm -r tls
-  fails_with 'use the playbook replace_ca' play apply -e zabkeeper_create=true
+  fails_with 'ca.pem is missing. A checkout' play apply -e zabkeeper_create=true
+  not grep replace_ca said
   test ! -e tls
   play replace_ca
   zabkeeper cert --dir tls --client shop --if-needed
@@ -409,7 +410,7 @@ repeated_recovery_changes_nothing() {
 # Server 2 is off, and the two others lose their data.
 recovers_a_second_disaster() {
   each 'systemctl stop zabkeeper; find -L /var/lib/zabkeeper/ -type f -delete' 1 3
-  fails_with 'No machine of this run has data' play apply -e zabkeeper_create=true
+  fails_with 'No machine of this run has data. It may be on 10.0.0.2' play apply -e zabkeeper_create=true
   recover=(play recover -e zabkeeper_recovery=february -e zabkeeper_source=10.0.0.1:/backups)
   fails_with 'do not answer: 10.0.0.2' "${recover[@]}"
   sed -i 's/^10.0.0.2 /10.0.0.14 /' hosts

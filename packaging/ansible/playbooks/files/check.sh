@@ -1,31 +1,23 @@
 #!/bin/sh
-# Functions that check a server's new files, with the program of the new package. They change nothing outside the cache.
+# Functions that check a server's new files, with the program of the new package. They change nothing.
 set -eu
 cache=/var/cache/zabkeeper
 staged=$(mktemp -d /run/zabkeeper-staged.XXXXXX) # keys never reach a disk here
 trap 'rm -r "$staged"' EXIT
+changed=
 
 # stage NAME BASE64 adds a file that differs from the installed one.
-stage() { echo "$2" | base64 -d >"$staged/$1"; }
+stage() {
+  changed="$changed $1"
+  case $1 in
+  backup.env | zabkeeper-backup.service) ;; # the check would warn that the server does not use them
+  *) echo "$2" | base64 -d >"$staged/$1" ;;
+  esac
+}
 
 fail() {
   echo "$1" >&2
   exit 1
-}
-
-unpack() {
-  sum=$(sha256sum <$cache/package.deb)
-  if [ "$sum" != "$(cat $cache/unpacked 2>/dev/null)" ]; then
-    rm -f $cache/unpacked
-    dpkg-deb --fsys-tarfile $cache/package.deb | tar -x -C $cache --strip-components 3 ./usr/bin/zabkeeper
-    echo "$sum" >$cache/unpacked
-  fi
-  $cache/zabkeeper version >/dev/null || fail "The package's program does not run on this machine, which is $(dpkg --print-architecture)."
-}
-
-is_installed() {
-  wanted="installed $(dpkg-deb --field $cache/package.deb Version)"
-  [ "$(dpkg-query -W -f '${db:Status-Status} ${Version}' zabkeeper 2>/dev/null)" = "$wanted" ] && cmp -s $cache/zabkeeper /usr/bin/zabkeeper
 }
 
 # reports_reloads PROGRAM fails for a version before 0.14.0.
@@ -38,22 +30,46 @@ accepts() {
   user=root
   [ "$(stat -L -c %U /var/lib/zabkeeper 2>/dev/null)" != zabkeeper ] || user=zabkeeper
   chown -R $user "$staged"
-  (cd / && runuser -u $user -- "$program" config check --config /etc/zabkeeper/server.toml "$@") >&2
+  status=0
+  said=$(cd / && runuser -u $user -- "$program" config check --config /etc/zabkeeper/server.toml "$@" 2>&1 >/dev/null) || status=$?
+  echo "$said" | sed "s|$staged/||g; /: the port is in use/d" >&2
+  return $status
 }
 
-# check FLAG... fails if the server could not start. It prints as YAML whether the package is due, and whether the files must wait for it.
-check() {
-  unpack
-  if [ -z "$(ls -A "$staged")" ]; then
-    accepts $cache/zabkeeper "$@"
-  elif reports_reloads $cache/zabkeeper; then
-    accepts $cache/zabkeeper --staged "$staged" "$@"
-  else
-    fail "$($cache/zabkeeper version) cannot tell whether changed files are in force. Use a later package to install $(ls -m "$staged")."
-  fi
+# own_ports prints the ports at which the server's process listens.
+own_ports() {
+  process=$(systemctl show --property MainPID --value zabkeeper)
+  sockets=$(find "/proc/$process/fd" -lname 'socket:*' -printf '%l ' 2>/dev/null || true)
+  grep -hs ' 0A ' /proc/net/tcp /proc/net/tcp6 | while read -r _ address _ _ _ _ _ _ _ inode _; do
+    case $sockets in *"[$inode]"*) echo $((0x${address#*:})) ;; esac
+  done
+}
 
-  package_due=true files_wait=false
-  if is_installed; then package_due=false; fi
+# require_free_ports fails if the last check has found a port in use, and the server itself does not have it.
+require_free_ports() {
+  own=$(own_ports)
+  taken=
+  for address in $(echo "$said" | sed -n 's/^warning: "\(.*\)": the port is in use.*/\1/p' | tr '[]' '<>'); do
+    echo "$own" | grep -qx "${address##*:}" || taken="$taken $address"
+  done
+  [ -z "$taken" ] || fail "Another program, such as ZooKeeper, listens at$(echo "$taken" | tr '<>' '[]'). Check that the inventory names \
+the right machine. If so, choose other ports in zabkeeper_ports or cluster.toml."
+}
+
+# check PACKAGE_DUE FLAG... fails if the server could not start. It prints as YAML whether the files must wait for the package.
+check() {
+  package_due=$1
+  shift
+  if [ -n "$changed" ] && ! reports_reloads $cache/zabkeeper; then
+    fail "$($cache/zabkeeper version) cannot tell whether changed files are in force. Use a later package to install$changed."
+  elif [ -z "$(ls -A "$staged")" ]; then
+    accepts $cache/zabkeeper "$@"
+  else
+    accepts $cache/zabkeeper --staged "$staged" "$@"
+  fi
+  require_free_ports
+
+  files_wait=false
   if systemctl is-active --quiet zabkeeper; then
     running=/proc/$(systemctl show --property MainPID --value zabkeeper)/exe
     if ! [ "$running" -ef /usr/bin/zabkeeper ]; then
@@ -65,5 +81,5 @@ check() {
     fi
   fi
   if $files_wait; then accepts $cache/zabkeeper "$@"; fi # the new program then first starts with the present files
-  echo "{package_due: $package_due, files_wait: $files_wait}"
+  echo "{files_wait: $files_wait}"
 }

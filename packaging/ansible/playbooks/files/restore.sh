@@ -1,24 +1,80 @@
 #!/bin/sh
-# restore.sh MODE NAME NUMBER SOURCE FLAG... restores into the data directory, whose earlier content is in its folder NAME.
-# In the mode 'check', it only tries the source, which may not have been set aside yet.
+# restore.sh MODE NAME NUMBER [SOURCE FLAG...] has the steps of a recovery that read data. The folder NAME has, or will get, the
+# earlier content of the data directory.
+#
+#   holdings  prints as YAML the state that the recovery sets aside on this machine, and the machine's highest zxid
+#   check     prints as YAML the state that it would restore; the source may not have been set aside yet
+#   restore   restores it into the data directory
 set -eu
-mode=$1 name=$2 number=$3 source=$4
-shift 4
+mode=$1 name=$2 number=$3
+shift 3
 data=$(realpath -m /var/lib/zabkeeper)
+program=/var/cache/zabkeeper/zabkeeper
+[ -x $program ] || program=zabkeeper
+empty=$(mktemp -d)
+trap 'rm -r "$empty"' EXIT
 
+field() { echo "$state" | sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p"; }
+
+# examine SOURCE FLAG... sets zxid and as_of.
+examine() {
+  from=$1
+  shift
+  state=$($program backup restore --dry-run --data "$empty" --id "$number" "$@" -o json "$from") || return
+  field loss | sed 's/^/warning: /' >&2
+  zxid=$(field zxid) as_of=$(field as_of)
+  [ -z "$zxid" ] || return 0
+  # Before 0.15.0, only 'verify' prints a zxid, and only that of the newest state.
+  state=$($program backup verify -o json "$from" 2>/dev/null) || return 0
+  [ "$(field as_of)" != "$as_of" ] || zxid=$(field zxid)
+}
+
+print_state() { echo "{zxid: '$zxid', number: $((${zxid:-0})), as_of: '$as_of', ms: $(date -d "$as_of" +%s%3N)}"; }
+
+holdings() {
+  highest=0 own='{}' unreadable=false
+  for folder in "$data" "$data"/saved-*; do
+    # The names of the files are a lower bound, which is all that is left of a directory that cannot be read.
+    named=$(find "$folder/log/" "$folder/snap/" -maxdepth 1 -printf '%f\n' 2>/dev/null | grep -Eo '\.[0-9a-f]{16}' | sort | tail -n 1)
+    [ -n "$named" ] || continue
+    [ ! -e "$folder/restoring" ] || continue # no client has seen it
+    is_own=false
+    case $folder in "$data" | "$data/$name" | "$data/$name.part") is_own=true ;; esac
+    zxid=
+    if examine "$folder" 2>/dev/null || examine "$folder" --salvage 2>/dev/null; then
+      if $is_own; then own=$(print_state); fi
+    elif $is_own; then
+      unreadable=true
+    fi
+    for found in "0x${named#.}" "${zxid:-0}"; do
+      [ $((found)) -le $highest ] || highest=$((found))
+    done
+  done
+  echo "{state: $own, unreadable: $unreadable, highest: $highest}"
+}
+
+if [ "$mode" = holdings ]; then
+  holdings
+  exit
+fi
+
+source=$1
+shift
 case $source in /*) source=$(realpath -m "$source") ;; esac
 case $source in
 "$data"/saved-*) ;;
 "$data" | "$data"/*)
-  [ ! -e "$data/$name.part" ] || exit 0 # an earlier run has checked it, and was interrupted while it moved the files
+  if [ -e "$data/$name.part" ]; then
+    echo '{}' # an earlier run has checked it, and was interrupted while it moved the files
+    exit
+  fi
   [ ! -e "$data/$name" ] || source=$data/$name${source#"$data"}
   ;;
 esac
 
 if [ "$mode" = check ]; then
-  empty=$(mktemp -d)
-  trap 'rm -r "$empty"' EXIT
-  /var/cache/zabkeeper/zabkeeper backup restore --dry-run --data "$empty" --id "$number" "$@" "$source"
+  examine "$source" "$@"
+  print_state
 else
   zabkeeper backup restore --data /var/lib/zabkeeper --config /etc/zabkeeper/server.toml "$@" "$source"
 fi

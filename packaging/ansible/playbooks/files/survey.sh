@@ -22,14 +22,25 @@ name_is_loopback() {
   addresses=$(getent ahosts "$host") && ! echo "$addresses" | grep -Ev '^(127\.|::1 )'
 }
 
+# migrated prints the running services in which zabkeeper has taken ZooKeeper's place: its own, and those with replace.conf.
+migrated() {
+  replaced=$(grep -ls '^ExecStart=.*/zabkeeper serve .*--zoocfg' /etc/systemd/system/*.service.d/*zabkeeper.conf | cut -d / -f 5)
+  for service in zabkeeper-zookeeper.service $replaced; do
+    service=${service%.d}
+    [ "$service" != zabkeeper.service ] || continue
+    case $(systemctl is-active -- "$service") in active | activating | reloading) echo "$service" ;; esac
+  done
+}
+
 process=$(systemctl show --property MainPID --value zabkeeper)
-say debian command -v dpkg
+migrated | list migrated
 say running systemctl is-active zabkeeper
 say enabled systemctl is-enabled zabkeeper
 say has_service systemctl cat zabkeeper
 say runs_installed_program test "/proc/$process/exe" -ef /usr/bin/zabkeeper
 say name_is_loopback name_is_loopback
 say has_cache test -d /var/cache/zabkeeper
+say restoring test -e $data/restoring
 say backup_enabled systemctl is-enabled zabkeeper-backup
 
 # No command prints the identity of a stopped server, but the format of this file never changes.

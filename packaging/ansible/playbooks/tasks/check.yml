@@ -1,30 +1,21 @@
 # Works out each server's files, and checks them there. It sets zk_files, zk_changed and zk_check, and changes no server.
-- name: Require one .deb
+# It needs program.yml.
+- name: Require the password of Vault
+  vars:
+    zk_own_files: "{{ ['tls/ca.pem', 'tls/server-' ~ zk_me.number ~ '.pem'] + zk_optional_files | difference(zk_extra_files) }}"
+    zk_needed: "{{ zk_encrypted | intersect(zk_own_files) | sort }}"
+    zk_paths: "{{ [zk_folder] | product(zk_needed) | map('path_join') | list }}"
   ansible.builtin.assert:
-    that: zk_packages | length == 1 and zk_packages[0].endswith('.deb')
-    fail_msg: >-
-      zabkeeper_package must name one .deb on your machine, but it matches {{ zk_packages | join(', ') or 'no file' }}.
-      This collection does not support the .rpm.
+    that: zk_paths | length == 0 or query('ansible.builtin.file', *zk_paths, errors='ignore') | length > 0
+    fail_msg: Add --ask-vault-pass or --vault-password-file, with the password of {{ zk_needed | join(', ') }}.
     quiet: true
 
-- name: Compare the CAs
-  ansible.builtin.import_tasks: same_ca.yml
+- name: Make the certificates
+  ansible.builtin.import_tasks: certificates.yml
 
-- name: Make the certificates that are missing or expire soon
-  ansible.builtin.command:
-    argv: "{{ ['sh', playbook_dir ~ '/files/certificates.sh', 'check' if ansible_check_mode else 'write', zk_program, zk_tls] + zk_flags }}"
-    stdin: "{{ zk_table }}"
-  vars:
-    zk_flags: ["--client={{ 'admin,client' if zk_create else '' }}", "--if-needed={{ not zk_renew }}"]
-    ansible_become: false # the keyword would lose against the inventory
-  register: zk_made
-  delegate_to: localhost
-  run_once: true
-  check_mode: false
-  no_log: "{{ ansible_check_mode }}"
-  changed_when: zk_made.stdout != ''
-  # Without the CA's key, the operator makes the certificates.
-  when: zk_new_tls is not exists and ((zk_tls ~ '/ca-key.pem') is file or (zk_tls ~ '/ca.pem') is not file)
+- name: Read the extra files
+  ansible.builtin.include_tasks: extra_files.yml
+  when: zk_present_extra_files | length > 0
 
 - name: Read the server's files
   ansible.builtin.set_fact:
@@ -55,23 +46,6 @@
       Merge what you want to keep into your folder and inventory, and then add -e zabkeeper_overwrite=true.
     quiet: true
 
-- name: Create a cache for the package
-  ansible.builtin.file:
-    path: /var/cache/zabkeeper
-    state: directory
-    mode: "0755"
-  check_mode: false
-  diff: false
-  when: not zk.has_cache
-
-- name: Copy the package there
-  ansible.builtin.copy:
-    src: "{{ zk_packages[0] }}"
-    dest: /var/cache/zabkeeper/package.deb
-    mode: "0644"
-  check_mode: false # the check needs its program
-  diff: false
-
 - name: Check the files with the package's program
   ansible.builtin.command:
     cmd: sh -s
@@ -90,3 +64,8 @@
     that: zk_check.rc | default(1) == 0
     fail_msg: "{{ ['No server was changed.'] + zk_check.stderr_lines | default([zk_check.msg | default('')]) }}"
     quiet: true
+
+- name: Show the warnings of the check
+  ansible.builtin.debug:
+    msg: "{{ zk_check.stderr_lines | select | unique | list }}"
+  when: zk_check.stderr | trim != ''

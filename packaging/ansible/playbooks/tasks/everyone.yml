@@ -1,10 +1,16 @@
-- name: Require every machine
-  vars:
-    zk_lacking: "{{ zk_wanted | map(attribute='host') | difference(ansible_play_hosts) | sort }}"
+- name: Refuse --limit
   ansible.builtin.assert:
-    that: zk_lacking | length == 0 and zk_asked | length == zk_rows | length
+    that: not zk_limited
+    fail_msg: Nothing was changed. Run this playbook without --limit, because it needs every machine.
+    quiet: true
+  run_once: true
+
+- name: Require every machine
+  ansible.builtin.assert:
+    that: zk_missed | length == 0
     fail_msg: >-
-      Nothing was changed, because this playbook needs every machine, and no --limit. These do not answer: {{ zk_lacking | join(', ') }}.
-      If a machine is lost, replace it in the inventory, or give it zabkeeper_absent=true.
+      Nothing was changed, because this playbook needs every machine. These do not answer: {{ zk_missed | join(', ') }}.
+      Check that they run, and that ssh works. Only if a machine is lost for good, and cannot start again,
+      replace it in the inventory, or give it zabkeeper_absent=true.
     quiet: true
   run_once: true

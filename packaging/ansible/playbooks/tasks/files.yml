@@ -20,7 +20,8 @@
 
 - name: Install the files
   ansible.builtin.copy:
-    content: "{{ zk_files[item].base64 | b64decode }}"
+    src: "{{ zk_folder ~ '/' ~ item if item in zk_extra_files else omit }}"
+    content: "{{ omit if item in zk_extra_files else zk_files[item].base64 | b64decode }}"
     dest: "{{ zk_files[item].path }}"
     owner: root
     group: zabkeeper

@@ -19,14 +19,20 @@
     quiet: true
   run_once: true
 
-- name: Require Debian's family
+- name: Require the cluster's folder
   ansible.builtin.assert:
-    that: zk_others | length == 0
-    fail_msg: This collection supports only Debian's family, and not the .rpm. There is no dpkg on {{ zk_others | join(', ') }}.
+    that: (zk_folder ~ '/cluster.toml') is file
+    fail_msg: "{{ zk_folder }} has no cluster.toml. With -i, name the inventory file in the cluster's folder, or set zabkeeper_folder."
     quiet: true
-  vars:
-    zk_others: "{{ zk_seen | rejectattr('debian') | map(attribute='host') | list }}"
-  run_once: true
+
+# The package would restart all those servers at once.
+- name: Refuse to set up a server beside a migrated one
+  ansible.builtin.assert:
+    that: zk.absent or zk.cluster != '' or zk.saved | length > 0 or zk.migrated | length == 0
+    fail_msg: >-
+      Nothing was changed, because {{ inventory_hostname }} runs zabkeeper in ZooKeeper's place, as {{ zk.migrated | join(', ') }}.
+      This collection does not manage migrated clusters. For a new cluster, choose other machines.
+    quiet: true
 
 # A server that already has data is left alone, because its operator may have arranged that in another way.
 - name: Require names at which other machines reach the new servers
@@ -40,7 +46,9 @@
 - name: Require the usual data directory
   ansible.builtin.assert:
     that: zk_settings | regex_findall(zk_data_line, multiline=true) | difference(['/var/lib/zabkeeper']) | length == 0
-    fail_msg: Remove the setting data from cluster.toml, and mount the data's disk at /var/lib/zabkeeper.
+    fail_msg: >-
+      The collection needs the data in /var/lib/zabkeeper, but cluster.toml names another directory. If the servers have data there,
+      first mount it at /var/lib/zabkeeper too, or they would start empty. Then remove the setting data.
     quiet: true
   vars:
     zk_data_line: ^\s*data\s*=\s*["'](.*?)/?["']

@@ -7,8 +7,9 @@
   ansible.builtin.assert:
     that: zk_clusters | length <= 1
     fail_msg: >-
-      These hosts have the data of different clusters: {{ zk_clusters | join(' / ') }}. Correct the inventory,
-      or stop the server that does not belong, and move the content of its /var/lib/zabkeeper away.
+      These hosts have the data of different clusters: {{ zk_clusters | join(' / ') }}. The inventory probably names
+      a machine of another cluster, so correct it. Only if no client needs that machine's data, as after a recovery without it,
+      stop its server, and move the content of its /var/lib/zabkeeper aside.
     quiet: true
   run_once: true
 
@@ -21,11 +22,14 @@
 - name: Require an answer from the running cluster
   vars:
     zk_running: "{{ zk_seen | rejectattr('absent') | selectattr('running') | map(attribute='host') | list }}"
+    zk_advice: >-
+      Run that command there to see why; a server that is starting needs a moment. Only if the cluster serves no clients anyway,
+      as with expired certificates, add -e zabkeeper_force=true, which restarts servers without regard to the quorum.
   ansible.builtin.assert:
     that: zk_contact != '' or zk_running | length == 0 or zk_force
     fail_msg: >-
       The members are unknown, because 'zabkeeper node list' fails on {{ zk_running | join(', ') }}.
-      To go on, for example with expired certificates, add -e zabkeeper_force=true.
+      {{ 'Run the playbook without --limit, so that it can ask the others.' if zk_limited else zk_advice }}
     quiet: true
   run_once: true
 
@@ -48,5 +52,6 @@
     that: not zk_member or zk_member.clients == zk_me.clients or zk_member.role == 'down'
     fail_msg: >-
       {{ inventory_hostname }} at {{ zk_me.clients }} cannot be server {{ zabkeeper_id }}, which runs at
-      {{ zk_member.clients | default('') }}. Correct the inventory, or stop that server for good.
+      {{ zk_member.clients | default('') }}. Correct the inventory. Only if you want to move that server,
+      wait until 'zabkeeper status --may-stop {{ zabkeeper_id }}' agrees, and stop it for good.
     quiet: true

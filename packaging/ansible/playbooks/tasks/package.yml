@@ -1,4 +1,8 @@
-# The module apt would skip another build of the same version, and needs python3-apt.
+# The modules apt and dnf would skip another build of the same version, and need libraries for Python.
 - name: Install the package
-  ansible.builtin.command: dpkg --install /var/cache/zabkeeper/package.deb
+  ansible.builtin.command: "{{ zk_installers[zk_kind] }} /var/cache/zabkeeper/package.{{ zk_kind }}"
+  vars:
+    zk_installers:
+      deb: dpkg --install
+      rpm: rpm --upgrade --force
   changed_when: true

@@ -7,23 +7,22 @@
     that: zk_others | length == 0
     fail_msg: >-
       Nothing was changed, because this playbook cannot stop the old server at {{ zk_others | join(', ') }}.
-      Add it to the inventory, or stop it for good.
+      It runs, so check whether the cluster needs a recovery at all. If so, add that server to the inventory.
     quiet: true
   run_once: true
+
+- name: Fetch the package's program
+  ansible.builtin.include_tasks: program.yml
+  when: not zk.absent
+
+- name: Say what the recovery would do
+  ansible.builtin.import_tasks: stakes.yml
 
 - name: Check the files
   ansible.builtin.include_tasks: check.yml
   vars:
     zk_recovers: true
   when: not zk.absent
-
-- name: Check the source
-  ansible.builtin.command:
-    argv: "{{ ['sh', '-s', 'check', zk_saved, zabkeeper_id | string, zk_source[2]] + zk_restore_flags }}"
-    stdin: "{{ lookup('ansible.builtin.file', 'restore.sh') }}"
-  check_mode: false
-  changed_when: false
-  when: inventory_hostname == zk_source[0]
 
 - name: Stop every old server
   ansible.builtin.import_tasks: stop.yml
@@ -33,9 +32,10 @@
   block:
     - name: Set the data aside
       ansible.builtin.command:
-        argv: [sh, -s, "{{ zk_saved }}"]
+        argv: [sh, -s, "{{ zk_saved }}", "{{ 'restored' if inventory_hostname == zk_source[0] else 'empty' }}"]
         stdin: "{{ lookup('ansible.builtin.file', 'set-aside.sh') }}"
-        creates: /var/lib/zabkeeper/{{ zk_saved }}
+      register: zk_moved
+      changed_when: zk_moved.stdout != ''
 
     - name: Install the package
       ansible.builtin.import_tasks: package.yml
@@ -46,8 +46,17 @@
       when: zk_changed | length > 0
 
 - name: Restore into one data directory
-  ansible.builtin.command:
-    argv: "{{ ['sh', '-s', 'restore', zk_saved, zabkeeper_id | string, zk_source[2]] + zk_restore_flags }}"
-    stdin: "{{ lookup('ansible.builtin.file', 'restore.sh') }}"
-  changed_when: true
-  when: inventory_hostname == zk_source[0]
+  when: inventory_hostname == zk_source[0] and not ansible_check_mode
+  block:
+    - name: Restore
+      ansible.builtin.command:
+        argv: "{{ ['sh', '-s', 'restore', zk_saved, zabkeeper_id | string, zk_source[2]] + zk_restore_flags + zk_added_flags }}"
+        stdin: "{{ lookup('ansible.builtin.file', 'restore.sh') }}"
+      vars:
+        zk_added_flags: "{{ lookup('ansible.builtin.template', 'added_flags.j2') | from_yaml or [] }}"
+      register: zk_restore
+      changed_when: true
+
+    - name: Show what was restored
+      ansible.builtin.debug:
+        msg: "{{ zk_restore.stdout_lines + zk_restore.stderr_lines | select('search', 'warning:') | list }}"

@@ -24,7 +24,8 @@
         msg: >-
           {{ inventory_hostname }} was not restarted: {{ zk_gate.stderr | default('') }}.
           {{ 'These machines do not answer, and keep their old passwords and rules: ' ~ zk_missed | join(', ') ~ '.' if zk_missed else '' }}
-          Remove the cause, and run the playbook again. To accept an outage, add -e zabkeeper_force=true.
+          Remove the cause, and run the playbook again. Only if clients can do without the cluster for a while,
+          add -e zabkeeper_force=true, which restarts the servers even if that costs the quorum.
 
 - name: Install the package, which usually restarts the server
   ansible.builtin.import_tasks: package.yml

@@ -40,7 +40,7 @@ func (v *ttlValue) Set(text string) error {
 		milliseconds = d.Milliseconds()
 	}
 	if milliseconds > wire.TTLMsMax {
-		return fmt.Errorf("the limit is %d milliseconds", int64(wire.TTLMsMax))
+		return fmt.Errorf("the limit is %d milliseconds", wire.TTLMsMax)
 	}
 	*v = ttlValue(milliseconds)
 	return nil

@@ -13,11 +13,15 @@ func (g *Gauge) isBesideData(a AuditFile) bool {
 	return g.believes(a.Disk) && (a.Disk.Device == r.Snapshots.Device || a.Disk.Device == r.Log.Device)
 }
 
+// auditStepBytes is more than the audit log usually writes between two measurements.
+const auditStepBytes = 512 << 10
+
 // AuditMustYield reports whether the audit log must drop new entries, because the server needs the remaining space for a
 // snapshot and two segments. A file that is smaller than that space is not what fills the disk, so it goes on.
 func (g *Gauge) AuditMustYield(a AuditFile, treeBytes int64) bool {
 	f := g.current.Load()
-	return g.isBesideData(a) && a.Bytes > a.Disk.Free && a.Disk.Free < f.nextSnapshot(treeBytes)+2*f.segmentBytes
+	left := a.Disk.Free - auditStepBytes // after the entries that it would admit now
+	return g.isBesideData(a) && a.Bytes > a.Disk.Free && left < f.nextSnapshot(treeBytes)+2*f.segmentBytes
 }
 
 // AuditIsLarge reports whether operators should rotate the audit log. That is so before AuditMustYield returns true.

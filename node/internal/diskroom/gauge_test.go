@@ -100,12 +100,13 @@ func TestTheAuditLogYieldsOnlyIfItFillsTheDataDisk(t *testing.T) {
 		device           uint64
 		warns, yields    bool
 	}{
-		"a small file":                     {100, 1000, 1, false, false},
-		"a large file, and space to spare": {5000, 139, 1, true, false},
-		"a large file, and little space":   {138, 137, 1, true, true},
-		"other files fill the disk":        {10, 100, 1, false, false},
-		"a disk of its own":                {5000, 1, 2, false, false},
-		"a disk that gives no number":      {5000, 0, 1, false, false},
+		"a small file":                       {100, 1000, 1, false, false},
+		"a large file, and space to spare":   {5000, 139, 1, true, false},
+		"a large file, and little space":     {138, 137, 1, true, true},
+		"one more entry would take too much": {5000, 138, 1, true, true},
+		"other files fill the disk":          {10, 100, 1, false, false},
+		"a disk of its own":                  {5000, 1, 2, false, false},
+		"a disk that gives no number":        {5000, 0, 1, false, false},
 	} {
 		file := AuditFile{Bytes: c.fileMiB * mib, Disk: Space{Free: c.freeMiB * mib, Size: 100 << 30, Device: c.device}}
 		require.Equal(t, c.warns, g.AuditIsLarge(file), name)

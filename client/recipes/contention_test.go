@@ -91,6 +91,76 @@ func TestBusyWorkersSpreadOut(t *testing.T) {
 	})
 }
 
+// TestWorkersDoNotPauseBetweenPriorities has too few entries in each priority to spread out over. The workers can then
+// claim one entry in a round trip.
+func TestWorkersDoNotPauseBetweenPriorities(t *testing.T) {
+	for _, perPriority := range []int{1, 2, 4} {
+		withFixture(t, func(w *fixture) {
+			const roundTrips = 200
+			c := w.dial()
+			defer w.close(c)
+			q := newJobs(w.T, c)
+			for i := range 2 * roundTrips {
+				require.NoError(w, q.Put(w.Context(), nil, i/perPriority))
+			}
+			stop := w.startWorkers(40, time.Millisecond)
+			time.Sleep(roundTrips * time.Millisecond)
+			assert.Greater(w, stop(), roundTrips*3/4, "with %d entries in each priority", perPriority)
+		})
+	}
+}
+
+// TestIdleWorkersDoNotWaitForBusyOnes gives each worker a job that does not end.
+func TestIdleWorkersDoNotWaitForBusyOnes(t *testing.T) {
+	withFixture(t, func(w *fixture) {
+		const workers = 20
+		c := w.dial()
+		defer w.close(c)
+		var running sync.WaitGroup
+		for range workers {
+			session := w.dialObserved(func(client.RequestInfo) { time.Sleep(time.Millisecond) })
+			defer w.close(session)
+			running.Go(func() {
+				_, err := recipes.NewLockingQueue(session, "/jobs").Take(w.Context())
+				assert.NoError(w, err)
+			})
+		}
+		for i, data := range numbered(workers) {
+			time.Sleep(100 * time.Millisecond)
+			newJobs(w.T, c, data)
+			time.Sleep(8 * time.Millisecond)
+			assert.Len(w, w.names(c, "/jobs/taken"), i+1)
+		}
+		running.Wait()
+	})
+}
+
+// TestIdleWorkersReplaceOnesThatLeave has workers that end after one job.
+func TestIdleWorkersReplaceOnesThatLeave(t *testing.T) {
+	withFixture(t, func(w *fixture) {
+		const workers = 10
+		c := w.dial()
+		defer w.close(c)
+		var running sync.WaitGroup
+		for range workers {
+			session := w.dialObserved(func(client.RequestInfo) { time.Sleep(time.Millisecond) })
+			running.Go(func() {
+				defer w.close(session)
+				if claim, err := recipes.NewLockingQueue(session, "/jobs").Take(w.timeout(time.Minute)); assert.NoError(w, err) {
+					assert.NoError(w, claim.Ack(w.Context()))
+				}
+			})
+		}
+		for _, data := range numbered(workers) {
+			time.Sleep(100 * time.Millisecond)
+			newJobs(w.T, c, data)
+			time.Sleep(40 * time.Millisecond)
+			assert.Empty(w, w.names(c, "/jobs/entries"))
+		}
+		running.Wait()
+	})
+}
+
 func TestDistantWorkersGetEntries(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		c := w.dial()

@@ -56,8 +56,8 @@ func (q *LockingQueue) Len(ctx context.Context) (int, error) { return q.entries.
 // Take claims the first entry that has no claim. If there is none, it waits until ctx ends. The claim does not depend on ctx.
 // End every claim with Ack or Release.
 //
-// If another worker claims that entry first, Take may pass over free entries of the same priority. If there are too few
-// entries for the competing workers, it also pauses before its next attempt, for half a second at most.
+// If another worker claims that entry first, Take may pass over free entries of the same priority. If it then has to wait, it
+// leaves new entries to workers that have just ended a job. If those do not come back, that delays it by a few round trips.
 func (q *LockingQueue) Take(ctx context.Context) (claim *Claim, err error) {
 	err = retryInNewSession(ctx, q.c, func(ctx context.Context) (err error) {
 		claim, err = q.take(ctx)
@@ -67,62 +67,86 @@ func (q *LockingQueue) Take(ctx context.Context) (claim *Claim, err error) {
 }
 
 func (q *LockingQueue) take(ctx context.Context) (*Claim, error) {
-	var rivals contention
-	for {
-		began := time.Now()
-		taken, err := children(ctx, q.c, q.taken)
+	var contest contention
+	for claims := 0; ; {
+		head, err := q.listHead(ctx, claims, contest.window())
 		if err != nil {
 			return nil, err
 		}
-		free, err := q.firstFree(ctx, taken, rivals.window())
-		if err != nil {
-			return nil, err
-		}
-		var pause time.Duration
-		if len(free) == 0 {
-			if err := q.awaitFreeEntry(ctx); err != nil {
+		claims = head.claims
+		if !head.more && (contest.leavesToRivals(claims, len(head.free)) || len(head.free) == 0) {
+			if head, err = q.awaitFreeEntry(ctx, &contest); err != nil {
 				return nil, err
 			}
-			pause = rivals.wake()
-		} else {
-			if claim, err := q.claim(ctx, free[rand.N(len(free))]); !errors.Is(err, ErrTaken) {
-				return claim, err
-			}
-			pause = rivals.lose(len(free), len(taken), time.Since(began))
 		}
-		if pause > 0 {
-			if err := sleep(ctx, pause); err != nil {
-				return nil, err
-			}
+		if claim, err := q.claimOneOf(ctx, head, &contest); !errors.Is(err, ErrTaken) {
+			return claim, err
 		}
 	}
 }
 
-// firstFree returns the first entries that are not in the sorted list 'taken'. There are at most n, and all have the
-// same priority. It lists only the head of the queue, which can be very long.
-func (q *LockingQueue) firstFree(ctx context.Context, taken []string, n int) (free []string, _ error) {
-	// One page is enough, unless the server shortens it.
-	for after := ""; ; {
-		page, err := q.entries.list(ctx, after, len(taken)+n)
-		if err != nil {
-			return nil, err
-		}
+// queueHead is a listing of the first entries of a queue.
+type queueHead struct {
+	free   []string // the entries without a claim, in their order
+	more   bool     // further entries follow
+	claims int      // the open claims in the whole queue
+}
+
+// listHead lists only the head of the queue, which can be very long. It asks for enough entries to fill the window, if the
+// caller has guessed the number of claims right. The result has a free entry, unless the queue has none.
+func (q *LockingQueue) listHead(ctx context.Context, claims, window int) (queueHead, error) {
+	page, err := q.entries.list(ctx, "", max(claims+window, takePage))
+	if err != nil {
+		return queueHead{}, err
+	}
+	// The claims change fastest, so they are listed last.
+	taken, err := children(ctx, q.c, q.taken)
+	if err != nil {
+		return queueHead{}, err
+	}
+	for {
+		head := queueHead{more: page.More, claims: len(taken)}
 		for _, entry := range page.Children {
-			after = entry.Name
-			if !isFree(entry.Name, taken) {
-				continue
-			}
-			if len(free) > 0 && priorityOf(entry.Name) != priorityOf(free[0]) {
-				return free, nil
-			}
-			if free = append(free, entry.Name); len(free) == n {
-				return free, nil
+			if isFree(entry.Name, taken) {
+				head.free = append(head.free, entry.Name)
 			}
 		}
-		if !page.More {
-			return free, nil
+		if len(head.free) > 0 || !head.more {
+			return head, nil
+		}
+		last := page.Children[len(page.Children)-1].Name
+		if page, err = q.entries.list(ctx, last, len(taken)+max(window, takePage)); err != nil {
+			return queueHead{}, err
 		}
 	}
+}
+
+// claimOneOf tries free entries of the best priority, and goes on to the next priority only when it has lost them all. It
+// returns ErrTaken if no entry is left, or if a new listing is the faster way to skip those that others have claimed.
+func (q *LockingQueue) claimOneOf(ctx context.Context, head queueHead, contest *contention) (*Claim, error) {
+	for losses := 0; len(head.free) > 0 && losses < takePage; losses++ {
+		peers := countBestPriority(head.free)
+		if losses > listingCost && peers > 2*listingCost {
+			break
+		}
+		i := rand.N(min(peers, contest.window()))
+		began := time.Now()
+		if claim, err := q.claim(ctx, head.free[i]); !errors.Is(err, ErrTaken) {
+			return claim, err
+		}
+		contest.lose(head.claims, time.Since(began))
+		head.free = slices.Delete(head.free, i, i+1)
+	}
+	return nil, ErrTaken
+}
+
+// countBestPriority returns how many of the sorted entries have the priority of the first one.
+func countBestPriority(entries []string) int {
+	best := priorityOf(entries[0])
+	if n := slices.IndexFunc(entries, func(name string) bool { return priorityOf(name) != best }); n >= 0 {
+		return n
+	}
+	return len(entries)
 }
 
 // priorityOf returns the digits of the priority in an entry's name.
@@ -137,28 +161,38 @@ func isFree(name string, taken []string) bool {
 	return isEntry(name) && !isTaken
 }
 
-// awaitFreeEntry returns when an entry may be free: one was added, or a claim has ended.
-func (q *LockingQueue) awaitFreeEntry(ctx context.Context) error {
+// awaitFreeEntry returns the free entries, unless it leaves them to rivals. If the queue changes while it waits, it returns none.
+func (q *LockingQueue) awaitFreeEntry(ctx context.Context, contest *contention) (queueHead, error) {
 	entries, entriesChanged, err := childrenW(ctx, q.c, q.entries.path)
 	if err != nil {
-		return err
+		return queueHead{}, err
 	}
 	defer entriesChanged.stop()
 	taken, takenChanged, err := childrenW(ctx, q.c, q.taken)
 	if err != nil {
-		return err
+		return queueHead{}, err
 	}
 	defer takenChanged.stop()
-	if slices.ContainsFunc(entries, func(name string) bool { return isFree(name, taken) }) {
-		return nil
+	free := slices.DeleteFunc(entries, func(name string) bool { return !isFree(name, taken) })
+	head := queueHead{free: free, claims: len(taken)}
+	leftToRivals := contest.leavesToRivals(len(taken), len(free))
+	var rivalsAreLate <-chan time.Time
+	if len(free) > 0 {
+		if !leftToRivals {
+			return head, nil
+		}
+		rivalsAreLate = time.After(contest.pause())
 	}
+	contest.width = 0 // the backlog has ended
 	select {
+	case <-rivalsAreLate:
+		return head, nil
 	case e := <-entriesChanged.events:
-		return e.Err
+		return queueHead{}, e.Err
 	case e := <-takenChanged.events:
-		return e.Err
+		return queueHead{}, e.Err
 	case <-ctx.Done():
-		return ctx.Err()
+		return queueHead{}, ctx.Err()
 	}
 }
 

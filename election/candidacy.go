@@ -125,6 +125,13 @@ func (c *Core) mayBeOutdated(epoch zxid.Epoch, arrivedAt clock.Millis) bool {
 	return arrivedAt < c.leftAt+c.settleTime()
 }
 
+// followerMayLag reports whether a follower that names a leader of the given epoch may just not have noticed that this
+// leader is gone. Each follower notices a silent leader by its own timeout, so this doubt lasts longer than that of
+// mayBeOutdated. It must end too: a server that cannot hear the leader on server_port learns of it only from followers.
+func (c *Core) followerMayLag(epoch zxid.Epoch) bool {
+	return c.mayBeOutdated(epoch, c.now-3*c.opt.Timing.LinkTimeout)
+}
+
 // follow suggests that this server follow id, unless it has a leader or a suggestion already.
 func (c *Core) follow(id zxid.ServerID, reason string) {
 	if c.local.Role != Looking || c.ready.Suggestion != nil {
@@ -305,7 +312,7 @@ func (c *Core) stepLeaderIs(m *Message) {
 	if m.Leader == c.opt.Self {
 		return // the sender has yet to notice that this server has stepped down
 	}
-	if m.From != m.Leader && c.mayBeOutdated(m.LeaderEpoch, c.now) {
+	if m.From != m.Leader && c.followerMayLag(m.LeaderEpoch) {
 		return // the sender has yet to notice that its leader is gone
 	}
 	c.follow(m.Leader, fmt.Sprintf("server %d follows server %d in epoch %d", m.From, m.Leader, m.LeaderEpoch))

@@ -67,6 +67,7 @@ type handshake struct {
 	limit      *Handshakes
 	permitFrom chan struct{} // the pool from which it holds a permit; nil for none
 	answered   bool          // the server has written to the client
+	succeeded  bool
 
 	received       int // bytes from the client
 	slot, longSlot slot
@@ -136,8 +137,8 @@ func (h *handshake) beforeWrite() {
 
 func (h *handshake) end() {
 	h.release()
-	h.slot.release()
-	h.longSlot.release()
+	h.slot.release(h.succeeded)
+	h.longSlot.release(h.succeeded)
 }
 
 func (h *handshake) release() {

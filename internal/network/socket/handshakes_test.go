@@ -175,6 +175,61 @@ func TestDistantClientGetsThroughALastingFlood(t *testing.T) {
 	})
 }
 
+// pauseOnce runs the handshake of a client that pauses between its two messages.
+func pauseOnce(ctx context.Context, limit *Handshakes, pause time.Duration) error {
+	server, client := net.Pipe()
+	var sender sync.WaitGroup
+	defer sender.Wait()
+	defer server.Close()
+	sender.Go(func() { _, _ = client.Write([]byte{1}) })
+	defer context.AfterFunc(ctx, func() { _ = server.Close() })() // as crypto/tls does
+	h := &handshake{ctx: ctx, limit: limit}
+	defer h.end()
+	if _, err := h.receive(server); err != nil {
+		return err
+	}
+	rest := time.AfterFunc(pause, func() { _, _ = client.Write([]byte{2}) })
+	defer rest.Stop()
+	_, err := h.receive(server)
+	h.succeeded = err == nil
+	return err
+}
+
+func TestSlowCrowdDoesNotLockItselfOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		limit := NewHandshakes(1, 16<<20)
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second) // in the test's own time
+		defer cancel()
+		var clients sync.WaitGroup
+		for range 3 * cap(limit.all.taken) {
+			clients.Go(func() {
+				err := errDisplaced
+				for errors.Is(err, errDisplaced) {
+					err = pauseOnce(ctx, limit, shortGrace+shortGrace/4)
+				}
+				assert.NoError(t, err)
+			})
+		}
+		clients.Wait()
+	})
+}
+
+func TestFloodHoldsFewReprieves(t *testing.T) {
+	r := newReprieves(160)
+	round := func(succeeds bool) (granted int) {
+		for r.grant() {
+			granted++
+		}
+		for range granted {
+			r.end(succeeds)
+		}
+		return granted
+	}
+	require.Equal(t, []int{20, 20}, []int{round(false), round(false)})
+	require.Equal(t, []int{20, 140, 140}, []int{round(true), round(true), round(true)})
+	require.Equal(t, []int{140, 20}, []int{round(false), round(false)})
+}
+
 func TestSlowHandshakeStaysWhileThereIsRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limit := NewHandshakes(1, 1<<30)

@@ -33,6 +33,7 @@ func (f *Framed) HandshakeWithin(ctx context.Context, limit *Handshakes) error {
 	h := &handshake{ctx: ctx, limit: limit}
 	f.transport.handshake = h
 	err := f.HandshakeContext(ctx)
+	h.succeeded = err == nil
 	h.end()
 	f.transport.handshake = nil
 	return err

@@ -20,6 +20,8 @@ type slots struct {
 	grace time.Duration
 	// patience is how long a handshake waits for a free slot before it accepts an offered one.
 	patience time.Duration
+
+	reprieves *reprieves
 }
 
 func newSlots(n int, grace, patience time.Duration) *slots {
@@ -28,6 +30,8 @@ func newSlots(n int, grace, patience time.Duration) *slots {
 		offered:  make(chan struct{}),
 		grace:    grace,
 		patience: patience,
+
+		reprieves: newReprieves(n),
 	}
 }
 
@@ -59,6 +63,8 @@ func (s *slots) acquire(ctx context.Context) error {
 type slot struct {
 	of     *slots
 	waited time.Duration // how long the handshake has waited for its client since it took the slot
+
+	reprieved bool // it has stalled, but keeps its slot
 }
 
 // take waits for a slot, unless s has one.
@@ -74,16 +80,21 @@ func (s *slot) take(ctx context.Context, from *slots) error {
 }
 
 // awaitClient marks the start of a wait for the client. Call the returned function when the wait is over. Once the
-// handshake has used up its grace period, its slot is offered to other handshakes. If one of them takes the slot, the
-// callback 'interrupt' is called, and the returned function returns errDisplaced.
+// handshake has used up its grace period, its slot is offered to other handshakes, unless it gets a reprieve. If one of
+// them takes the slot, the callback 'interrupt' is called, and the returned function returns errDisplaced.
 func (s *slot) awaitClient(interrupt func()) (end func() error) {
-	if s.of == nil {
+	if s.of == nil || s.reprieved {
 		return func() error { return nil }
 	}
 	began := time.Now()
 	offered := s.of.offered
 	ended, lost := make(chan struct{}), make(chan bool, 1)
 	offer := time.AfterFunc(s.of.grace-s.waited, func() {
+		if s.of.reprieves.grant() {
+			s.reprieved = true // the handshake's goroutine reads this only after it has received from 'lost'
+			lost <- false
+			return
+		}
 		select {
 		case offered <- struct{}{}:
 			interrupt()
@@ -103,9 +114,14 @@ func (s *slot) awaitClient(interrupt func()) (end func() error) {
 	}
 }
 
-func (s *slot) release() {
-	if s.of != nil {
-		<-s.of.taken
-		s.of = nil
+// release frees the slot when its handshake is over.
+func (s *slot) release(succeeded bool) {
+	if s.of == nil {
+		return
 	}
+	if s.reprieved {
+		s.of.reprieves.end(succeeded)
+	}
+	<-s.of.taken
+	*s = slot{}
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/pem"
 	"os"
 	"path/filepath"
 	"strings"
@@ -129,4 +130,33 @@ func TestCertForeign(t *testing.T) {
 	require.Empty(t, cert(production+"3 10.0.0.3 7101 7201 2181\n", "--foreign"))
 	require.Equal(t, "server-1.pem was made for 10.0.0.1\nserver-2.pem was made for two.example.org\n",
 		cert("1 10.0.0.4 7101 7201 2181\n", "--foreign"))
+}
+
+func TestCertSkipsFilesWithoutAKey(t *testing.T) {
+	dir := t.TempDir()
+	status, _, stderr := run("", "cert", "--dir", dir)
+	require.Zero(t, status, stderr)
+	read := func(name string) string {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		require.NoError(t, err)
+		return string(text)
+	}
+	block, _ := pem.Decode([]byte(read("server-1.pem")[strings.Index(read("server-1.pem"), "-----BEGIN CERT"):]))
+	withoutKey := map[string]string{
+		"trusted.pem":  read("ca.pem"),
+		"server-1.pem": string(pem.EncodeToMemory(block)),
+	}
+	for name, text := range withoutKey {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+
+	for _, flags := range [][]string{{"--if-needed", "--client", "shop"}, nil} {
+		status, stdout, stderr := run("", append([]string{"cert", "--dir", dir}, flags...)...)
+		require.Zero(t, status, stderr)
+		require.Contains(t, stdout, "shop.pem")
+		for name, text := range withoutKey {
+			require.Equal(t, text, read(name))
+			require.Contains(t, stderr, "skipped "+filepath.Join(dir, name))
+		}
+	}
 }

@@ -110,6 +110,7 @@ func (r *certRequest) run(env *cluster.Environment) error {
 	if err != nil {
 		return err
 	}
+	requests = r.skipFilesWithoutKey(env, requests)
 	if r.ifNeeded {
 		return r.makeNeeded(env, requests, newAuthority)
 	}
@@ -119,6 +120,22 @@ func (r *certRequest) run(env *cluster.Environment) error {
 	_, _ = fmt.Fprintln(env.Stdout, filepath.Join(r.dir, certificates.AuthorityFile))
 	_, _ = fmt.Fprintf(env.Stderr, "valid until %s; run this command again to renew them\n", time.Now().Add(r.validity()).Format(time.DateOnly))
 	return nil
+}
+
+// skipFilesWithoutKey names the files that have no private key, and returns the requests that would not overwrite one.
+func (r *certRequest) skipFilesWithoutKey(env *cluster.Environment, requests []certificates.Request) []certificates.Request {
+	const warning = "warning: skipped %s, because it has no private key; to get a new certificate with a key there, " +
+		"move the file aside, and name it with --nodes or --client\n"
+	skipped := certificates.WithoutKey(r.dir)
+	for _, name := range skipped {
+		_, _ = fmt.Fprintf(env.Stderr, warning, filepath.Join(r.dir, name))
+	}
+	if r.namesFrom != "" {
+		for _, name := range certificates.WithoutKey(r.namesFrom) {
+			_, _ = fmt.Fprintf(env.Stderr, "warning: skipped %s, because it has no private key\n", filepath.Join(r.namesFrom, name))
+		}
+	}
+	return slices.DeleteFunc(requests, func(request certificates.Request) bool { return slices.Contains(skipped, request.File) })
 }
 
 func (r *certRequest) validity() time.Duration { return time.Duration(r.days) * day }
@@ -183,7 +200,9 @@ func (r *certRequest) requests() ([]certificates.Request, error) {
 		issued = append(issued, earlier...)
 	}
 	var all []certificates.Request
-	hasServerCerts := slices.ContainsFunc(issued, func(i certificates.Request) bool { return strings.HasPrefix(i.File, "server-") })
+	isServers := func(file string) bool { return strings.HasPrefix(file, "server-") }
+	hasServerCerts := slices.ContainsFunc(issued, func(i certificates.Request) bool { return isServers(i.File) }) ||
+		slices.ContainsFunc(certificates.WithoutKey(r.dir), isServers)
 	if r.nodes != "" || !hasServerCerts {
 		t := config.Standalone(1)
 		if r.nodes != "" {
@@ -209,7 +228,7 @@ func (r *certRequest) requests() ([]certificates.Request, error) {
 		}
 	}
 	for i := range all {
-		if strings.HasPrefix(all[i].File, "server-") {
+		if isServers(all[i].File) {
 			all[i].Hosts = append(all[i].Hosts, r.hosts...)
 		}
 	}

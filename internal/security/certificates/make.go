@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"math/big"
 	"net"
 	"os"
@@ -59,26 +60,51 @@ func SameAuthority(a, b string) bool {
 }
 
 // Issued returns a renewal request for each certificate in dir that the authority in dir has signed. The requests keep
-// the certificates' names.
+// the certificates' names. It skips the files that WithoutKey returns.
 func Issued(dir string) (all []Request) {
-	authority, _, err := readAuthority(dir)
-	if err != nil {
-		return nil
-	}
-	files, _ := filepath.Glob(filepath.Join(dir, "*.pem")) // the pattern is valid
-	for _, file := range files {
-		s, err := readStore(file, "")
-		if err != nil || filepath.Base(file) == AuthorityFile || s.certificates[0].CheckSignatureFrom(authority) != nil {
+	for name, s := range signedIn(dir) {
+		if s.own == nil {
 			continue
 		}
 		c := s.certificates[0]
-		r := Request{File: filepath.Base(file), Name: c.Subject.CommonName, Hosts: c.DNSNames}
+		r := Request{File: name, Name: c.Subject.CommonName, Hosts: c.DNSNames}
 		for _, ip := range c.IPAddresses {
 			r.Hosts = append(r.Hosts, ip.String())
 		}
 		all = append(all, r)
 	}
 	return all
+}
+
+// WithoutKey returns the names of the files in dir that have a certificate of its authority, but no private key. Make
+// has not written them like that. Such a file may be a copy of the authority's certificate, which must never get a key.
+func WithoutKey(dir string) (names []string) {
+	for name, s := range signedIn(dir) {
+		if s.own == nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// signedIn yields the files in dir whose certificate the authority in dir has signed, except for that authority's own file.
+func signedIn(dir string) iter.Seq2[string, *store] {
+	return func(yield func(string, *store) bool) {
+		authority, _, err := readAuthority(dir)
+		if err != nil {
+			return
+		}
+		files, _ := filepath.Glob(filepath.Join(dir, "*.pem")) // the pattern is valid
+		for _, file := range files {
+			s, err := readStore(file, "")
+			if err != nil || filepath.Base(file) == AuthorityFile || s.certificates[0].CheckSignatureFrom(authority) != nil {
+				continue
+			}
+			if !yield(filepath.Base(file), s) {
+				return
+			}
+		}
+	}
 }
 
 // FileFor returns a file in dir with a server's certificate that is valid for a host, or "".

@@ -58,7 +58,7 @@ func checkUnused(dir string) error {
 // whyNeeded returns why the certificate in a file must be issued, or "" if the file can stay. authority is nil only if
 // the directory has no certificates.
 func whyNeeded(file string, hosts []string, authority *x509.Certificate) (string, error) {
-	const advice = "delete the file to get a new one"
+	const advice = "if nothing uses the file, move it aside to get a new one"
 	s, err := readStore(file, "")
 	if errors.Is(err, fs.ErrNotExist) {
 		return "it was missing", nil

@@ -26,7 +26,8 @@ const historyHelp = `Print a server's committed transactions in order, one per l
 identities. A closeSession has a reason: closed by the client, expired, or ended by an
 operator. Transactions that changed nothing are printed too, such as a set with the wrong
 version, or the barrier by which a server learns which writes were lost with a leader.
-Filters can be combined, and print long lines.
+Filters can be combined, and print long lines. --values adds to those what was written, in
+quotes. Of a value beyond 80 bytes, it prints the beginning and the length.
 
 The log has only requests. With a filter or --replay, the command replays them on a copy of
 the tree, and adds the result, the name of a sequential znode, and the ephemeral znodes that
@@ -45,6 +46,7 @@ type history struct {
 	env          *cluster.Environment
 	format       console.Format
 	long, replay bool
+	values       bool
 	filter       *historyFilter
 }
 
@@ -66,7 +68,7 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 				return console.Exit(console.StatusUsage, fmt.Errorf("%s is neither the data directory of a server nor a continuous backup: "+
 					"it has no folder log", args[0]))
 			}
-			h.long = h.long || h.filter.isSet()
+			h.long = h.long || h.values || h.filter.isSet()
 			if !c.Flags().Changed("replay") {
 				h.replay = h.filter.isSet()
 			}
@@ -75,6 +77,7 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 	}
 	f := c.Flags()
 	f.BoolVar(&h.long, "long", false, "also print session, server, time, path and client")
+	f.BoolVar(&h.values, "values", false, "like --long, and also print what was written")
 	f.BoolVar(&h.replay, "replay", false, "find out the results (default: with a filter)")
 	f.StringVar(&given.path, "path", "", "only transactions on this znode or below it")
 	f.StringVar(&given.session, "session", "", "only transactions of this session")
@@ -84,6 +87,7 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 	h.format.AddTo(c)
 	h.format.KeepJSON(c)
 	c.MarkFlagsMutuallyExclusive("long", "output")
+	c.MarkFlagsMutuallyExclusive("values", "output")
 	return c
 }
 
@@ -106,7 +110,7 @@ func (h *history) print(dir string) error {
 		case h.format != console.Text:
 			return h.format.Write(out, e)
 		}
-		_, err := fmt.Fprintln(out, e.line(h.long, h.filter))
+		_, err := fmt.Fprintln(out, e.line(h.long, h.values, h.filter))
 		return err
 	})
 	err = errors.Join(err, out.Flush())

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -151,7 +152,7 @@ func resultText(res *tree.Result) string {
 const pathsShownMax = 10
 
 // line returns the entry as text. If the entry has several paths, it shows the ones that match the filter.
-func (e *historyEntry) line(long bool, f *historyFilter) string {
+func (e *historyEntry) line(long, values bool, f *historyFilter) string {
 	line := fmt.Appendf(nil, "%s %d %d", e.Op, e.zxid.Epoch(), e.zxid.Counter())
 	if !long || e.Session == "" {
 		return string(line)
@@ -163,6 +164,9 @@ func (e *historyEntry) line(long bool, f *historyFilter) string {
 	}
 	line = fmt.Appendf(line, " session=%s server=%d time=%d", e.Session, e.Server, e.TimeMs)
 	add(" path=%q", e.Path)
+	if values {
+		add(" %s", e.value())
+	}
 	add(" at=%s", time.UnixMilli(e.TimeMs).UTC().Format("2006-01-02T15:04:05.000Z"))
 	add(" address=%s", e.Address)
 	for _, name := range e.Identities {
@@ -180,6 +184,9 @@ func (e *historyEntry) line(long bool, f *historyFilter) string {
 		if f.touches(d) && shown < pathsShownMax {
 			shown++
 			add(" "+op+"=%q", d.name())
+			if values {
+				add(" %s", d.value())
+			}
 			if d.Skipped {
 				add(" skipped=%q", d.Path)
 			}
@@ -211,4 +218,22 @@ func (d *historyDetails) name() string {
 		return d.Created
 	}
 	return d.Path
+}
+
+// valueBytesShown limits a value in a line.
+const valueBytesShown = 80
+
+// value returns the words for what the operation writes, or "" if it writes no data.
+func (d *historyDetails) value() string {
+	switch {
+	case len(d.Data) == 0 && d.op != wire.OpSetData:
+		return ""
+	case len(d.Data) <= valueBytesShown:
+		return fmt.Sprintf("value=%q", d.Data)
+	}
+	end := valueBytesShown
+	for end > valueBytesShown-utf8.UTFMax && !utf8.RuneStart(d.Data[end]) {
+		end--
+	}
+	return fmt.Sprintf("value=%q... bytes=%d", d.Data[:end], len(d.Data))
 }

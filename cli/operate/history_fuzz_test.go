@@ -34,6 +34,6 @@ func FuzzHistoryEntry(f *testing.F) {
 		if err := json.Unmarshal(line.Bytes(), &e); err != nil || e.Zxid != "0x100000001" {
 			t.Errorf("got %+v, %v", e, err)
 		}
-		new(historyReader).entry(r, nil).line(true, &historyFilter{path: "/a"})
+		new(historyReader).entry(r, nil).line(true, false, &historyFilter{path: "/a"})
 	})
 }

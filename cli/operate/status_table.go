@@ -107,16 +107,6 @@ func describeMargin(margin *wire.Margin) string {
 	return wording.PrintableLine(margin.Summary)
 }
 
-// next returns the next step that a finding suggests. On a terminal, it drops the advice to run 'zabkeeper status',
-// which the user is already doing.
-func (screen statusScreen) next(f *diagnosis.Finding) string {
-	if !screen.terminal {
-		return f.Next
-	}
-	step, _, _ := strings.Cut(f.Next, " 'zabkeeper status' ")
-	return step
-}
-
 // paint colors the rows of the leader and of the servers that have a problem.
 func (screen statusScreen) paint(rows []string, servers []diagnosis.Server, verdict diagnosis.Verdict) {
 	leader := diagnosis.Leader(servers)
@@ -232,7 +222,7 @@ func (screen statusScreen) findings(all []diagnosis.Finding) (lines []string) {
 			lines = append(lines, evidence)
 		}
 		if i == len(all)-1 || all[i+1].Code != f.Code {
-			lines = append(lines, wrap("  Next: "+screen.next(&f), screen.width)...)
+			lines = append(lines, wrap("  Next: "+f.Next, screen.width)...)
 		}
 	}
 	return lines

@@ -116,6 +116,7 @@ func (m *Monitor) wordSelf(c *clients.Conn) string {
 	self.Limits = m.opt.Limits
 	self.Warning = m.warning()
 	self.Observations = m.observe(c)
+	self.Unreached = m.unreachedServers()
 	self.Reload = m.reload()
 	self.Figures = m.selfFigures()
 	self.TimeMs = m.wallMs()

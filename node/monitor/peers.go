@@ -69,14 +69,28 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 }
 
 // failedDials describes the failed connection attempts that may explain why this server has no leader. It returns nil
-// while the server serves clients: a failed dial then only means that another server is down, which 'zabkeeper status'
-// reports anyway.
+// while the server serves clients: a failed dial then usually means that another server is down.
 func (m *Monitor) failedDials() []string {
-	t, mode := m.peers.transport.Load(), m.state.Mode()
-	if t == nil || m.engine.Stopping() || mode != state.Closed && mode != state.ReadOnly {
+	t := m.peers.transport.Load()
+	if t == nil || m.engine.Stopping() || !m.lacksLeader() {
 		return nil
 	}
 	return t.FailedDials()
+}
+
+// unreachedServers describes the failed connection attempts that failedDials leaves out. Only 'zabkeeper status' can
+// tell whether those servers are down, or run behind a closed port.
+func (m *Monitor) unreachedServers() map[uint32]string {
+	t := m.peers.transport.Load()
+	if t == nil || m.engine.Stopping() || m.lacksLeader() {
+		return nil
+	}
+	return t.FailedDialsByServer()
+}
+
+func (m *Monitor) lacksLeader() bool {
+	mode := m.state.Mode()
+	return mode == state.Closed || mode == state.ReadOnly
 }
 
 // outageLog decides when to log failed dials.

@@ -108,13 +108,23 @@ func (d *failedDials) note(to peerPort, address string, step dialStep, err error
 // FailedDials says, for each peer to which this server has recently failed to connect, at which
 // port and in which step.
 func (t *Transport) FailedDials() (texts []string) {
-	ids := slices.Sorted(maps.Keys(t.roster.Load().peers))
+	byServer := t.FailedDialsByServer()
+	for _, id := range slices.Sorted(maps.Keys(byServer)) {
+		texts = append(texts, byServer[id])
+	}
+	return texts
+}
+
+// FailedDialsByServer is FailedDials with the number of each peer.
+func (t *Transport) FailedDialsByServer() map[uint32]string {
+	texts := map[uint32]string{}
+	peers := t.roster.Load().peers
 	t.failedDials.mu.Lock()
 	defer t.failedDials.mu.Unlock()
-	for _, id := range ids {
+	for id := range peers {
 		for _, p := range []port{portServer, portLeader} {
 			if f := t.failedDials.last[peerPort{id, p}]; f.isRecent() {
-				texts = append(texts, f.text)
+				texts[uint32(id)] = f.text
 				break
 			}
 		}

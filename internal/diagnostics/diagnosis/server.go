@@ -41,6 +41,9 @@ type Self struct {
 	Srvr string `json:"srvr,omitempty"`
 	// Reload is nil before 0.14.0.
 	Reload *Reload `json:"reload,omitempty"`
+	// Unreached says, for each server to which this one has lately failed to connect, at which port and in which step.
+	// It is empty before 0.15.0, and without a leader, because these failures are then among the Observations.
+	Unreached map[uint32]string `json:"unreached,omitempty"`
 }
 
 // NextFormat is a data format that an operator can turn on, once nothing prevents that.

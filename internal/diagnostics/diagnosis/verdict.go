@@ -54,7 +54,7 @@ func Diagnose(servers []Server) Verdict {
 	findings = append(findings, clockFindings(servers)...)
 	for i := range servers {
 		s := &servers[i]
-		for _, f := range serverFindings(s, leader) {
+		for _, f := range append(serverFindings(s, leader), closedPortFindings(s, servers)...) {
 			if f.Code == VotersMissing {
 				f = besideServingCluster(f, s, servers)
 			}
@@ -95,6 +95,8 @@ func withGuests(servers []Server, leader *Server) []Server {
 
 func needsAction(f Finding) bool { return f.Severity != Notice }
 
+const keepTheRest = "Keep the remaining servers running, and repair the others."
+
 // clusterFindings returns the problems that belong to no single server.
 func clusterFindings(servers []Server, leader *Server) []Finding {
 	if leader == nil {
@@ -113,7 +115,9 @@ func clusterFindings(servers []Server, leader *Server) []Finding {
 	if voters < 3 { // such a cluster never has a server to spare
 		return nil
 	}
-	return []Finding{Find(NoSpare, margin.Summary)}
+	f := Find(NoSpare, margin.Summary)
+	f.Next = keepTheRest // the other findings are the reasons, to which the catalogue's advice refers
+	return []Finding{f}
 }
 
 // splitClusterFindings names the cluster of each server if the servers do not all belong to the same cluster. Each
@@ -179,6 +183,24 @@ func serverFindings(s, leader *Server) (findings []Finding) {
 	}
 	if doubt := leader.Doubt(s.Number); doubt != "" {
 		findings = append(findings, Find(NotInSync, "the leader reports that it "+doubt))
+	}
+	return findings
+}
+
+// closedPortFindings names the ports at which other servers cannot reach s. It does so only if s runs and lacks a
+// leader, because connections to a server that is down fail for a plain reason.
+func closedPortFindings(s *Server, servers []Server) (findings []Finding) {
+	isUnserved := func(o Observation) bool { return o.Code == NoService }
+	if s.Self == nil || s.Foreign || !slices.ContainsFunc(s.observations(), isUnserved) {
+		return nil
+	}
+	for _, other := range servers {
+		if other.Self == nil || other.Foreign {
+			continue
+		}
+		if text := other.Self.Unreached[s.Number]; text != "" {
+			findings = append(findings, Find(NoService, fmt.Sprintf("server %d %s", other.Number, text)))
+		}
 	}
 	return findings
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
-	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // health describes the problems of a server that is still running and answering.
@@ -21,12 +20,12 @@ type health struct {
 	pausedFor  atomic.Int64 // the total length of the process's pauses up to that tick
 
 	// Only the event loop uses these:
-	lagging            bool            // this server was too far behind its leader at the last tick
-	laggingFollowers   []zxid.ServerID // a leader's followers whose lag was logged
-	followersCheckedAt time.Duration   // when the followers were last checked
+	lagging            bool          // this server was too far behind its leader at the last tick
+	followersCheckedAt time.Duration // when the followers were last checked
+	attendance         attendance
 }
 
-// followersEvery is how often a leader looks for followers that lag.
+// followersEvery is how often a leader looks for members that lag or are missing.
 const followersEvery = time.Second
 
 // noteHealth logs changes of the server's health, and publishes them for other goroutines.
@@ -38,7 +37,7 @@ func (e *Engine) noteHealth() {
 	e.noteMismatch()
 	if e.lastTick-e.health.followersCheckedAt >= followersEvery {
 		e.health.followersCheckedAt = e.lastTick
-		e.logLaggingFollowers()
+		e.noteAttendance()
 	}
 }
 
@@ -75,22 +74,6 @@ func (e *Engine) noteOwnLag() {
 		e.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("why", e.why).Msg("sending clients to other servers")
 	}
 	e.health.lagging = lagging
-}
-
-// logLaggingFollowers logs the followers that have stopped keeping up.
-func (e *Engine) logLaggingFollowers() {
-	var behind []zxid.ServerID
-	for _, f := range e.replica.Core().Followers() {
-		if !f.Behind {
-			continue
-		}
-		if !slices.Contains(e.health.laggingFollowers, f.Server) {
-			e.opt.Log.Warn().EmbedObject(diagnosis.NotInSync).Uint32("server", uint32(f.Server)).Int64("lag_ms", int64(f.Lag)).
-				Msg("a follower is no longer in sync; check its disk and its network")
-		}
-		behind = append(behind, f.Server)
-	}
-	e.health.laggingFollowers = behind
 }
 
 const writesWait = "writes wait, because too few servers get them on their disks"

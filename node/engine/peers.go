@@ -83,6 +83,7 @@ func (e *Engine) LinkUp(id zab.LinkID, server zxid.ServerID, inc zab.Incarnation
 func (e *Engine) LinkDown(id zab.LinkID, why error) {
 	e.Post(func() {
 		e.opt.Log.Debug().Uint64("link", uint64(id)).AnErr("why", why).Msg("link down")
+		e.noteLostLink(id, why)
 		e.replica.Core().LinkDown(id)
 		delete(e.serverOfLink, id)
 	})

@@ -1,0 +1,173 @@
+package engine
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/system/errno"
+	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+const (
+	// arrivalTime is how long a new leader lets its members connect and catch up, before it logs those that are missing.
+	arrivalTime = 3 * time.Second
+
+	// A member's absence is logged up to absenceBurst times in a row, and then once in each absenceEvery.
+	absenceBurst = 6
+	absenceEvery = time.Minute
+)
+
+// absence says why a member is not in sync with its leader. The zero value means that it is in sync.
+type absence struct {
+	code    diagnosis.Code
+	message string
+	why     string
+}
+
+// attendance writes a leader's log of its members: when one leaves or falls behind, and when it is in sync again. Only
+// the event loop uses it.
+type attendance struct {
+	members map[zxid.ServerID]*attendee
+}
+
+type attendee struct {
+	present bool          // it was in sync at the last check
+	since   time.Duration // when its last absence began
+	lostBy  string        // why its link has broken during this absence; "" if it has not
+	logged  absence       // what the log says about it now
+
+	unlogged int           // absences that began since its last line
+	debt     time.Duration // the time at which it may cause absenceBurst lines again
+}
+
+func (a *attendance) of(id zxid.ServerID, now time.Duration) *attendee {
+	if a.members == nil {
+		a.members = map[zxid.ServerID]*attendee{}
+	}
+	if a.members[id] == nil {
+		a.members[id] = &attendee{since: now}
+	}
+	return a.members[id]
+}
+
+// noteAbsent logs that a member is absent, unless the log says so already, or the member has caused too many lines. In
+// the second case, a later call logs it.
+func (m *attendee) noteAbsent(log *zerolog.Logger, state absence, now time.Duration) {
+	if m.present {
+		m.present = false
+		m.since = now
+		m.unlogged++
+	}
+	if state.message == m.logged.message || m.debt > now+(absenceBurst-1)*absenceEvery {
+		return
+	}
+	m.debt = max(m.debt, now) + absenceEvery
+	line := log.Warn().EmbedObject(state.code).Str("why", state.why)
+	if m.unlogged > 1 {
+		line = line.Int("times", m.unlogged)
+	}
+	line.Msg(state.message)
+	m.logged = state
+	m.unlogged = 0
+}
+
+func (m *attendee) notePresent(log *zerolog.Logger, now time.Duration) {
+	if m.logged != (absence{}) {
+		log.Info().Dur("after_ms", now-m.since).Msg("a member is in sync again")
+	}
+	m.present = true
+	m.lostBy = ""
+	m.logged = absence{}
+}
+
+func (e *Engine) takesAttendance() bool {
+	core := e.replica.Core()
+	return core.IsLeader() && core.Serving() && core.Configuration() != nil && !e.Stopping()
+}
+
+// noteAttendance checks all members, if this server leads.
+func (e *Engine) noteAttendance() {
+	core, now := e.replica.Core(), e.host.Now()
+	cfg := core.Configuration()
+	if !e.takesAttendance() {
+		clear(e.health.attendance.members)
+		return
+	}
+	maps.DeleteFunc(e.health.attendance.members, func(id zxid.ServerID, _ *attendee) bool { return cfg.Member(id) == nil })
+	followers := core.Followers()
+	for i := range cfg.Members {
+		id := cfg.Members[i].ID
+		if id == e.opt.Self.ID {
+			continue
+		}
+		member := e.health.attendance.of(id, now)
+		var follower *zab.FollowerStatus
+		if i := slices.IndexFunc(followers, func(f zab.FollowerStatus) bool { return f.Server == id }); i >= 0 {
+			follower = &followers[i]
+		}
+		switch {
+		case follower != nil && follower.UpToDate:
+			if !member.present {
+				member.notePresent(e.logAbout(id), now)
+			}
+		case !member.present && member.lostBy == "" && now-member.since < arrivalTime:
+		case follower != nil && !follower.Behind && member.logged != (absence{}): // it is back, and catches up
+		default:
+			member.noteAbsent(e.logAbout(id), member.describe(follower, core.Doubt(id, 0)), now)
+		}
+	}
+}
+
+// describe returns the absence of a member that is not in sync. The argument 'follower' is nil if the member has no link.
+func (m *attendee) describe(follower *zab.FollowerStatus, doubt string) absence {
+	switch {
+	case follower != nil && follower.Behind:
+		why := fmt.Sprintf("it %s, and lags by %v", cmp.Or(doubt, "is slow"), millis(follower.Lag))
+		return absence{diagnosis.NotInSync, "a follower is no longer in sync; check its disk and its network", why}
+	case m.lostBy != "":
+		return absence{diagnosis.ServerDown, memberLeft, m.lostBy}
+	case follower != nil:
+		return absence{diagnosis.NotInSync, "a member is not in sync yet", "it is catching up"}
+	case m.present || m.logged.code == diagnosis.NotInSync:
+		return absence{diagnosis.NoAnswer, memberLeft, "this leader has closed the link, because the member was silent for too long or was refused"}
+	}
+	return absence{diagnosis.NoAnswer, cmp.Or(m.logged.message, "a member is missing"), "it has not connected to this leader"}
+}
+
+const memberLeft = "a member has left"
+
+// noteLostLink logs at once that the link of a follower has broken. Call it before the core forgets the link.
+func (e *Engine) noteLostLink(link zab.LinkID, err error) {
+	core := e.replica.Core()
+	id, _ := core.Sender(link)
+	if !e.takesAttendance() || core.Configuration().Member(id) == nil {
+		return
+	}
+	member := e.health.attendance.of(id, e.host.Now())
+	member.lostBy = describeLostLink(err)
+	member.noteAbsent(e.logAbout(id), absence{diagnosis.ServerDown, memberLeft, member.lostBy}, e.host.Now())
+}
+
+func describeLostLink(err error) string {
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errno.ClosedByPeer(err):
+		return "it has closed the connection: it was stopped or killed, or no longer hears this leader"
+	case errors.Is(err, peer.ErrReplaced):
+		return "it has opened a new connection: it was restarted, or the old one has stalled"
+	}
+	return fmt.Sprint("the connection has failed: ", err)
+}
+
+func (e *Engine) logAbout(id zxid.ServerID) *zerolog.Logger {
+	return new(e.opt.Log.With().Uint32("server", uint32(id)).Logger())
+}

@@ -59,7 +59,7 @@ func TestAuthenticationMistakesInTOML(t *testing.T) {
 			`f:2: "ensemble": scheme ensemble provides no identity`},
 		{"enforce_auth = [\"sasl\"]\n[sasl]\nallow_failed = true\nusers = { bob = \"secret\" }",
 			`f:3: "sasl.allow_failed = true": failed logins cannot be allowed`},
-		{"[sasl.users]\nbob = 5", `f:1: "sasl.users": not a table of strings; write a table like { bob = "password" }`},
+		{"[sasl.users]\nbob = 5", `f:2: "sasl.users": not a table of strings; write a table like { bob = "password" }, with quotes around each password, and around a name that has a dot`},
 		{"[sasl]\nusers = \"secret\"", `f:2: "sasl.users": not a table`},
 		{"[sasl]\nusers = { \"bob@secret\" = \"secret2\" }",
 			`f:2: "sasl.users.bob@secret": user names cannot contain @ or /`},

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
 )
 
@@ -28,6 +29,9 @@ type Launch struct {
 	MappedLogins bool
 	// Staged has files that are about to be installed, for a check; nil for none.
 	Staged *staging.Folder `json:"-"`
+	// ShellTexts replace the contents of shell files, by path, so that an earlier version of them can be parsed. A nil
+	// text stands for a missing file.
+	ShellTexts map[string][]byte `json:"-"`
 }
 
 func (l Launch) lookUp(name string) (string, bool) {
@@ -37,10 +41,21 @@ func (l Launch) lookUp(name string) (string, bool) {
 	return os.LookupEnv(name)
 }
 
+func (l Launch) read(path string) ([]byte, error) {
+	text, isReplaced := l.ShellTexts[path]
+	switch {
+	case !isReplaced:
+		return stagedReader(l.Staged)(path)
+	case text == nil:
+		return nil, fmt.Errorf("%s: %w", path, fs.ErrNotExist)
+	}
+	return textfile.Decode(text), nil
+}
+
 func (l Launch) java(zoocfg string) *javaEnvironment {
 	return &javaEnvironment{
 		zoocfg:       zoocfg,
-		read:         stagedReader(l.Staged),
+		read:         l.read,
 		staged:       l.Staged,
 		lookUp:       l.lookUp,
 		withoutFiles: l.Sourced,

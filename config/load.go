@@ -142,7 +142,7 @@ func (c *Config) assignAll(name string, text []byte) (lines map[string]int, prob
 			continue
 		}
 		if what := s.assign(flat[key]); what != "" {
-			problems.add(name, lines[key], s.shown(flat[key]), what, s.fix())
+			problems.add(name, lineOfValue(key, flat[key], lines), s.shown(flat[key]), what, s.fix())
 		}
 	}
 	c.Numbered = c.Numbered || lines["id"] > 0
@@ -190,11 +190,9 @@ func decode(name string, text []byte) (map[string]any, error) {
 	if _, err := toml.Decode(string(text), &raw); err != nil {
 		if parseErr, ok := errors.AsType[toml.ParseError](err); ok {
 			p := Problem{File: name, Line: parseErr.Position.Line, What: parseErr.Message, Fix: badSyntax(parseErr.Message, text, parseErr.Position.Line)}
-			for key, line := range keyLines(text) {
-				// Replace the description and the advice, because both may quote the password.
-				if line == p.Line && isSecret(key) {
-					p.What, p.Fix = "a password without quotation marks, or another mistake", `write KEY = "PASSWORD"`
-				}
+			// Replace the description and the advice, because both may quote the password.
+			if mayHavePassword(text, p.Line) && !definedTwice.MatchString(p.What) {
+				p.What, p.Fix = "a password without quotation marks, or another mistake", `write KEY = "PASSWORD"`
 			}
 			return nil, Problems{p}
 		}
@@ -202,18 +200,6 @@ func decode(name string, text []byte) (map[string]any, error) {
 	}
 	flatten("", raw, flat)
 	return flat, nil
-}
-
-// The tables whose keys are user names.
-const (
-	usersKey        = "sasl.users"
-	oldPasswordsKey = "sasl.old_passwords" //nolint:gosec // the name of a setting
-)
-
-// isSecret reports whether the value of a key may be a password.
-func isSecret(key string) bool {
-	return strings.HasPrefix(key, usersKey) || strings.HasPrefix(key, oldPasswordsKey) ||
-		strings.HasSuffix(key, "password") || key == "join_token"
 }
 
 // flatten joins the keys of nested tables with dots. An unknown table results in an unknown key for
@@ -386,7 +372,7 @@ func (s *setting) fix() string {
 	case *[]string:
 		return `write a list like ["srvr", "ruok"]`
 	case *map[string]string:
-		return `write a table like { bob = "password" }`
+		return `write a table like { bob = "password" }, with quotes around each password, and around a name that has a dot`
 	case *time.Duration:
 		return fmt.Sprintf(`write a duration like "2s" or "500ms", from %v to %v`, time.Duration(s.lowest),
 			time.Duration(s.highest))

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
@@ -70,4 +71,22 @@ func Changed(a, b *Config, except ...string) (keys []string) {
 		keys = append(keys, serverLoginPrefix+"*")
 	}
 	return keys
+}
+
+// DescribeChanged returns the settings that differ from the defaults, for a log. Only numbers, durations and switches
+// have their values, because a text may be a secret.
+func DescribeChanged(c *Config) (texts []string) {
+	fields := map[string]any{}
+	for _, s := range c.settings() {
+		fields[s.key] = s.field
+	}
+	for _, key := range Changed(Defaults(), c) {
+		switch field := fields[key].(type) {
+		case *bool, *int, *int64, *uint32, *float64, *time.Duration:
+			texts = append(texts, fmt.Sprintf("%s=%v", key, reflect.ValueOf(field).Elem().Interface()))
+		default:
+			texts = append(texts, key)
+		}
+	}
+	return texts
 }

@@ -5,9 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -121,16 +118,7 @@ func (p *Plan) checkStartable() error {
 	if err := checkKeys(o.Auth); err != nil {
 		return err
 	}
-	if c.AuditLog == "" {
-		return nil
-	}
-	f, err := os.OpenFile(c.AuditLog, os.O_WRONLY|os.O_APPEND, 0)
-	if err == nil {
-		err = f.Close()
-	} else if errors.Is(err, fs.ErrNotExist) {
-		err = Writable(filepath.Dir(c.AuditLog))
-	}
-	if err != nil {
+	if err := checkAppendable(c.AuditLog); err != nil {
 		return fmt.Errorf("the audit log %s cannot be written: %w", c.AuditLog, err)
 	}
 	return nil

@@ -23,6 +23,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
+const (
+	cannotCreate = "this user cannot create the directory"
+	createIt     = "create it, unless systemd does"
+	makeWritable = "make it writable for the server's user"
+)
+
 // checkMachine checks valid settings against this machine. A mistake is a problem that keeps the server from starting,
 // or its clients from connecting. A warning is a problem that may go away before the server starts. If the server
 // replaces a ZooKeeper, ports in use are expected.
@@ -55,11 +61,9 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 			dirs = append(dirs, dir)
 		}
 	}
-	for _, file := range []string{c.AuditLog, c.Log.File} {
-		if dir := filepath.Dir(file); file != "" && dir != filepath.Clean(c.Data) {
-			dirs = append(dirs, dir)
-		}
-	}
+	fileMistakes, fileWarnings := checkLogFiles(c)
+	mistakes = append(mistakes, fileMistakes...)
+	warnings = append(warnings, fileWarnings...)
 	for _, dir := range dirs {
 		if dir == "" {
 			continue
@@ -70,9 +74,9 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 		case errors.Is(err, errBrokenLink):
 			add(&mistakes, dir, err, "create or mount its target")
 		case errors.Is(statErr, fs.ErrNotExist):
-			add(&warnings, dir, errors.New("this user cannot create the directory"), "create it, unless systemd does")
+			add(&warnings, dir, errors.New(cannotCreate), createIt)
 		default:
-			add(&mistakes, dir, err, "make it writable for the server's user")
+			add(&mistakes, dir, err, makeWritable)
 		}
 	}
 	own := o.Own()
@@ -89,6 +93,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 		}
 		switch err := portIsFree(ctx, address); {
 		case err == nil, replaces && errno.Is(err, syscall.EADDRINUSE):
+		case errno.Is(err, syscall.EADDRINUSE) && isPortOfRunningServer(c.Data, address):
 		case errno.Is(err, syscall.EADDRINUSE):
 			add(&warnings, address, errors.New("the port is in use"), "if this server is not running, stop the program that uses it")
 		default:

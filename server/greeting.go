@@ -27,7 +27,7 @@ func (p *Plan) greet(out io.Writer, log zerolog.Logger) zerolog.Logger {
 }
 
 // routineSteps are the prefixes of the messages that every start logs. --log-level info shows them.
-var routineSteps = []string{"starting", "the memory of this machine", "the limit of open files", "recovered", "election decided",
+var routineSteps = []string{"starting", changedSettings, "the memory of this machine", "the limit of open files", "recovered", "election decided",
 	"leadership established", "configuration committed"}
 
 // quietStart drops the routineSteps until the server serves clients for the first time.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -59,6 +60,14 @@ func logsJSON(l *config.Log, terminal bool) bool {
 	return l.Format == "json" || l.Format == "auto" && !terminal
 }
 
+const changedSettings = "these settings differ from the defaults"
+
+func logChangedSettings(log zerolog.Logger, c *config.Config) {
+	if changed := config.DescribeChanged(c); len(changed) > 0 {
+		log.Info().Str("settings", strings.Join(changed, " ")).Msg(changedSettings)
+	}
+}
+
 // logFile is a log file that another program may rotate.
 type logFile struct {
 	path string
@@ -66,8 +75,15 @@ type logFile struct {
 	f    *os.File
 }
 
-// Reopen opens the file for the first time, or again after it was moved away. If that fails,
-// the old file stays in use.
+// open opens the file for the first time, and creates its folder.
+func (l *logFile) open() error {
+	if err := os.MkdirAll(filepath.Dir(l.path), 0o750); err != nil {
+		return fmt.Errorf("log.file: %w; create the directory, owned by the server's user", err)
+	}
+	return l.Reopen()
+}
+
+// Reopen opens the file again after it was moved away. If that fails, the old file stays in use.
 func (l *logFile) Reopen() error {
 	f, err := os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -44,7 +44,7 @@ func TestReloadAppliesAllOrNothing(t *testing.T) {
 		{"an old password of no user", newUser + "[sasl.old_passwords]\nc = 'x'", rulesForA, true, "an old password is ignored"},
 		{"a rule for no user", settingsWithRules, rulesForA + "read = ['sasl:typo']", true, "there is no SASL user"},
 		{"a mistake in the rules", newUser, rulesForA + "wirte = []", false, "access.toml:3"},
-		{"a mistake in the users", settingsWithRules + "b = 2", rulesForA + "['/b']", false, "server.toml:2"},
+		{"a mistake in the users", settingsWithRules + "b = 2", rulesForA + "['/b']", false, "server.toml:4"},
 		{"no rules", "[sasl.users]\nb = 'two'\n", rulesForA, false, "no longer name a file of access rules"},
 		{"no SASL", "access_file = 'access.toml'", "['/a']", false, "switch SASL on or off"},
 	} {

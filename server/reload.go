@@ -48,6 +48,8 @@ type reloader struct {
 	file *logFile // nil if the server does not log to a file
 	log  zerolog.Logger
 
+	shellFiles shellFiles // as they were at the start
+
 	logins   *config.Config // the settings whose policyKeys are in force
 	logLevel string         // the log level in force
 
@@ -64,10 +66,11 @@ func newReloader(p *Plan, log zerolog.Logger) *reloader {
 	resolved.Table = new(*p.Table)
 	resolved.Table.Rows = slices.Clone(p.Table.Rows)
 	r := &reloader{
-		plan:     &resolved,
-		log:      log,
-		logins:   resolved.Config,
-		logLevel: p.Config.Log.Level,
+		plan:       &resolved,
+		log:        log,
+		shellFiles: readShellFiles(p.Flags),
+		logins:     resolved.Config,
+		logLevel:   p.Config.Log.Level,
 	}
 	r.last.Store(&backlog{Reload: diagnosis.Reload{SettingAmongUsers: len(p.Config.SASL.MisplacedSettings()) > 0}})
 	return r
@@ -154,12 +157,13 @@ func (r *reloader) reloadSettings() reload.Result {
 	result := reload.Result{Outcome: reload.OK, Warnings: newWarnings(r.plan, next, nextPolicy.Rules)}
 	left := backlogOf(r.plan, next)
 	r.applyPolicy(c, nextPolicy, &result, left)
+	r.shellFiles.report(&result, left)
 	r.tryKeys(next, &result, left) // last, so that a bad certificate does not delay revoking a password
 	if r.setLogLevel(c.Log.Level) {
 		result.Applied = append(result.Applied, "log.level")
 	}
 	r.last.Store(left)
-	r.logReloaded(c)
+	r.logReloaded(c, result.NotRun)
 	return result
 }
 
@@ -209,11 +213,15 @@ func failReload(result *reload.Result, reason string) {
 	result.Reason += reason
 }
 
-func (r *reloader) logReloaded(c *config.Config) {
+func (r *reloader) logReloaded(c *config.Config, notRun []string) {
 	if pending := r.state().RestartPending; len(pending) > 0 {
 		r.log.Warn().Str("settings", strings.Join(pending, ", ")).Msg("restart the server to apply changed settings")
 	}
-	r.log.Info().Str("log_level", c.Log.Level).Msg("settings reloaded")
+	line := r.log.Info().Str("log_level", c.Log.Level)
+	if len(notRun) > 0 {
+		line = line.Strs("not_run_again", notRun)
+	}
+	line.Msg("settings reloaded")
 }
 
 const unusableKeys = "the server could not start with these files"

@@ -103,7 +103,7 @@ func isMembers(t *config.Table, running *node.Node) bool {
 // newWarnings returns the warnings of a reload: the probable mistakes in the access rules and in the settings, except
 // those that the start has already reported. A misspelled key in a zoo.cfg is an example.
 func newWarnings(started, next *Plan, rules *access.Rules) (texts []string) {
-	for _, w := range slices.Concat(next.Warnings, ruleWarnings(next.Config, rules)) {
+	for _, w := range slices.Concat(next.Warnings, policyWarnings(next.Config, rules)) {
 		// Do not compare line numbers, because an edit elsewhere in the file changes them.
 		isSame := func(known config.Problem) bool { return known.Value == w.Value && known.What == w.What }
 		if !slices.ContainsFunc(started.Warnings, isSame) {

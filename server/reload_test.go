@@ -177,3 +177,49 @@ func TestSettingAmongUsersIsReportedUntilItIsMoved(t *testing.T) {
 	require.Contains(t, fmt.Sprint(r.reload().Warnings), "move http_address above")
 	require.Contains(t, status(), "stands among the users")
 }
+
+func TestReloadWithShellFilesThatWereRun(t *testing.T) {
+	const (
+		first  = "SERVER_JVMFLAGS=-Dzookeeper.DigestAuthenticationProvider.superDigest=super:secret-1\n"
+		second = "SERVER_JVMFLAGS=-Dzookeeper.DigestAuthenticationProvider.superDigest=super:secret-2\n"
+		hidden = "SERVER_JVMFLAGS=-Dzookeeper.DigestAuthenticationProvider.superDigest=$(cat digest)\n"
+		heap   = "JVMFLAGS=-Xmx2g\n"
+	)
+	for name, c := range map[string]struct {
+		started, next string
+		outcome       reload.Outcome
+		pending       string
+	}{
+		"no change":                   {first, first, reload.OK, ""},
+		"no change, and not parsable": {hidden, hidden, reload.OK, ""},
+		"another option":              {first, first + heap, reload.OK, "java.env"},
+		"the password":                {first, second, reload.Failed, "java.env"},
+		"the password is removed":     {first, heap, reload.Failed, "java.env"},
+		"not parsable":                {hidden, hidden + heap, reload.Failed, "java.env"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			write := func(name, text string) {
+				require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+			}
+			write("zoo.cfg", "clientPort=2181\ndataDir="+dir+"/data\n")
+			write("java.env", c.started)
+			variable, value, _ := strings.Cut(strings.TrimSpace(first), "=")
+			launch := config.Launch{Variables: map[string]string{"ZOOCFGDIR": dir, variable: value}, Sourced: true}
+			_, r := startedWith(t, Flags{ZooCfg: filepath.Join(dir, "zoo.cfg"), Launch: launch})
+
+			write("java.env", c.next)
+			result := r.reload()
+			require.Equal(t, c.outcome, result.Outcome, result.Reason)
+			require.Equal(t, []string{"java.env"}, result.NotRun)
+			require.Equal(t, c.pending, strings.Join(result.RestartPending, " "))
+			require.NotContains(t, result.Reason, "secret")
+			state := r.state()
+			require.Equal(t, c.outcome == reload.Failed, state.Failed())
+			require.False(t, state.Mistake, "a restart cures it")
+
+			write("java.env", c.started)
+			require.Equal(t, reload.OK, r.reload().Outcome)
+		})
+	}
+}

@@ -34,7 +34,7 @@ func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
 		ClientAddress:      forClients,
 		Opened:             map[string]*socket.Listener{forClients: clients},
 		PeerPorts:          map[string]net.Listener{forElections: newSilentListener(), forFollowers: newSilentListener()},
-		SegmentBytes:       16 << 20,              // so that the log takes little more space than the tree
+		SegmentBytes:       16 << 20,             // so that the log takes little more space than the tree
 		SnapshotBytes:      math.MaxInt64 / 1024, // its state is saved only once, by the caller
 		SnapshotBytesSet:   true,
 		SnapshotRecords:    math.MaxInt32,

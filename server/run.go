@@ -74,7 +74,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 	var file *logFile
 	if c.Log.File != "" {
 		file = &logFile{path: c.Log.File}
-		if err := file.Reopen(); err != nil {
+		if err := file.open(); err != nil {
 			return misconfiguredOrEarly(err)
 		}
 		stdout, terminal = file, false
@@ -99,6 +99,7 @@ func Serve(ctx context.Context, f Flags, stdout io.Writer, terminal bool) error 
 		log.Info().Msg(serverzero.Note)
 	}
 	p.warnOfOtherGuests(log)
+	logChangedSettings(log, c)
 	p.logStartingPoint(log)
 	resolver.Report(func(host string, err error) { logLookups(log, host, err) })
 	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGINT, syscall.SIGTERM)

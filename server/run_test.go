@@ -28,6 +28,7 @@ func TestAddressMayComeLater(t *testing.T) {
 // TestLogDirectoryMayComeLater: the disk for the log may be mounted late.
 func TestLogDirectoryMayComeLater(t *testing.T) {
 	dir := t.TempDir()
+	require.NoError(t, os.Symlink(filepath.Join(dir, "disk", "logs"), filepath.Join(dir, "unmounted"))) // so that nobody can create it
 	settings := filepath.Join(dir, "server.toml")
 	require.NoError(t, os.WriteFile(settings, []byte("[log]\nfile = '"+filepath.Join(dir, "unmounted", "log")+"'\n"), 0o600))
 	for socket, final := range map[string]bool{"": true, filepath.Join(dir, "notify"): false} {

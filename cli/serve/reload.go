@@ -75,8 +75,13 @@ func describeReload(result reload.Result) (text string) {
 		return "sent SIGHUP; the result is unknown, because " + result.Reason + "\n"
 	case len(result.Applied) > 0:
 		text = "applied " + strings.Join(result.Applied, ", ") + "\n"
+	case result.Outcome == reload.OK && len(result.RestartPending) == 0 && len(result.NotRun) > 0:
+		text = "the files that a reload reads have no changes\n"
 	case result.Outcome == reload.OK && len(result.RestartPending) == 0:
 		text = "the running settings equal the files\n"
+	}
+	if len(result.NotRun) > 0 {
+		text += "a reload does not run " + strings.Join(result.NotRun, ", ") + " again; only a restart does\n"
 	}
 	if len(result.RestartPending) > 0 {
 		text += "restart the server to apply " + strings.Join(result.RestartPending, ", ") + "\n"

@@ -8,13 +8,14 @@ import (
 	"io"
 	"net/netip"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 )
 
 // Listening returns the addresses at which programs of this machine listen on a TCP port. On systems other than Linux it finds none.
 func Listening(port uint16) (all []netip.Addr) {
-	for _, name := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+	for _, name := range kernelTables {
 		table, err := os.Open(name)
 		if err != nil {
 			continue
@@ -26,13 +27,46 @@ func Listening(port uint16) (all []netip.Addr) {
 	return slices.Compact(all)
 }
 
+// ProcessListens reports whether a process listens on a TCP port. That is known only on Linux, and only to users who may
+// look at the process.
+func ProcessListens(pid int, port uint16) (listens, isKnown bool) {
+	links, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+	files := map[string]bool{}
+	for _, link := range links {
+		if target, err := os.Readlink(link); err == nil {
+			files[target] = true
+		}
+	}
+	for _, name := range kernelTables {
+		table, _ := os.Open(name) // a missing table has no rows
+		for _, row := range listeningRows(table, port) {
+			const inodeColumn = 9
+			listens = listens || len(row) > inodeColumn && files["socket:["+row[inodeColumn]+"]"]
+		}
+		_ = table.Close() // it was only read
+	}
+	return listens, len(files) > 0
+}
+
+var kernelTables = []string{"/proc/net/tcp", "/proc/net/tcp6"}
+
 // listenInTable is TCP_LISTEN in the kernel's tables.
 const listenInTable = "0A"
 
-// listeningIn returns the addresses that listen on a port according to one of the kernel's socket tables. The kernel
-// lists listening sockets first, so this function stops at the first socket that is not listening. A great many of
-// those may follow.
+// listeningIn returns the addresses that listen on a port according to one of the kernel's socket tables.
 func listeningIn(table io.Reader, port uint16) (all []netip.Addr) {
+	for _, row := range listeningRows(table, port) {
+		host, _, _ := strings.Cut(row[1], ":")
+		if address, valid := parseKernelAddress(host); valid {
+			all = append(all, address)
+		}
+	}
+	return all
+}
+
+// listeningRows returns the fields of each socket that listens on a port. The kernel lists listening sockets first, so
+// this function stops at the first socket that is not listening. A great many of those may follow.
+func listeningRows(table io.Reader, port uint16) (rows [][]string) {
 	lines := bufio.NewScanner(table)
 	lines.Scan() // the heading
 	for lines.Scan() {
@@ -40,12 +74,11 @@ func listeningIn(table io.Reader, port uint16) (all []netip.Addr) {
 		if len(fields) < 4 || fields[3] != listenInTable {
 			break
 		}
-		host, isPort := strings.CutSuffix(fields[1], fmt.Sprintf(":%04X", port))
-		if address, valid := parseKernelAddress(host); isPort && valid {
-			all = append(all, address)
+		if strings.HasSuffix(fields[1], fmt.Sprintf(":%04X", port)) {
+			rows = append(rows, fields)
 		}
 	}
-	return all
+	return rows
 }
 
 // parseKernelAddress reads an address that is printed as 32-bit numbers, each in the machine's byte order.

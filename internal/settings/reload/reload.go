@@ -33,6 +33,7 @@ type Result struct {
 	Reason         string   `json:"reason,omitempty"`         // why the outcome is not OK
 	Applied        []string `json:"applied,omitzero"`         // the keys whose new values are in force now
 	RestartPending []string `json:"restart_pending,omitzero"` // the keys whose new values need a restart
+	NotRun         []string `json:"not_run,omitempty"`        // the shell files that ran at the start, and that no reload runs again
 	Warnings       []string `json:"warnings,omitempty"`
 }
 

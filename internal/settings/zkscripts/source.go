@@ -16,6 +16,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 )
 
@@ -81,10 +82,35 @@ func (s *Sourcing) Run(ctx context.Context, dir string, dirIsFixed bool) (map[st
 	return variables, err
 }
 
-// shellFiles returns the files in dir that zkEnv.sh would source. The name "environment" is Debian's.
+// shellFileNames are the files that zkEnv.sh sources. The name "environment" is Debian's.
+var shellFileNames = []string{"zookeeper-env.sh", "java.env", "environment"}
+
+// ReadShellFiles returns the contents of the files that Run may source directly, by path. A file that is missing or
+// unreadable has nil. The argument 'bin' is the directory of the link zkServer.sh.
+func ReadShellFiles(bin, dir string) map[string][]byte {
+	const fileBytesMax = 1 << 20
+	dir, _ = filepath.Abs(dir) // it fails only without a working directory, and the files are then unreadable
+	var paths []string
+	for _, name := range shellFileNames {
+		paths = append(paths, filepath.Join(dir, name))
+	}
+	if zkEnv := (Installation{bin}).ZkEnv(); zkEnv != "" {
+		paths = append(paths, filepath.Clean(zkEnv))
+	}
+	texts := map[string][]byte{}
+	for _, path := range paths {
+		texts[path] = nil
+		if text, err := textfile.ReadBytes(path, fileBytesMax); err == nil {
+			texts[path] = text
+		}
+	}
+	return texts
+}
+
+// shellFiles returns the files in dir that zkEnv.sh would source.
 func shellFiles(dir string) (files []string) {
 	dir, _ = filepath.Abs(dir) // bash would search $PATH for a bare file name
-	for _, name := range []string{"zookeeper-env.sh", "java.env", "environment"} {
+	for _, name := range shellFileNames {
 		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && !info.IsDir() || errors.Is(err, fs.ErrPermission) {
 			files = append(files, filepath.Join(dir, name))
 		}

@@ -1,0 +1,46 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestMistakeAmongPasswordsHasItsLineButNotItsText(t *testing.T) {
+	const before = "# passwords\nsasl.users.admin = \"good\"\n"
+	for _, mistake := range []string{
+		`sasl.users.john.doe = "hunter2"`,
+		`sasl.users.bob = 20001234`,
+		`sasl.users.bob = hunter2`,
+		`sasl.users.bob = ["hunter2"]`,
+		`sasl.users.bob = "hunter2`,
+		`sasl.users.bob = "\hunter2"`,
+		`sasl.users.bob = 0020001234`,
+		`sasl.users.admin = hunter2`,
+		`sasl.users.admin = "hunter2"`,
+		`sasl . users . bob = hunter2`,
+		`bob = hunter2`,
+		`bob = "hunter2"`,
+	} {
+		dir := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "server.toml"), []byte(`include = "passwords.toml"`), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "passwords.toml"), []byte(before+mistake+"\n"), 0o600))
+		t.Chdir(dir)
+		_, err := Load("server.toml")
+		require.ErrorContains(t, err, "passwords.toml:3:", mistake)
+		require.NotRegexp(t, `hunter|\\h|20001234`, err.Error(), mistake)
+	}
+}
+
+func TestDescribeChangedShowsNoTexts(t *testing.T) {
+	c := Defaults()
+	require.Empty(t, DescribeChanged(c))
+	c.TickTime = 3 * time.Second
+	c.SegmentBytes = 1 << 20
+	c.SuperDigest = "super:secret"
+	c.SASL.Users = map[string]string{"bob": "secret"}
+	require.ElementsMatch(t, []string{"tick_time=3s", "segment_bytes=1048576", "super_digest", "sasl.users"}, DescribeChanged(c))
+}

@@ -12,7 +12,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -160,7 +159,7 @@ func (e *Engine) noteLostLink(link zab.LinkID, err error) {
 
 func describeLostLink(err error) string {
 	switch {
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errno.ClosedByPeer(err):
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return "it has closed the connection: it was stopped or killed, or no longer hears this leader"
 	case errors.Is(err, peer.ErrReplaced):
 		return "it has opened a new connection: it was restarted, or the old one has stalled"

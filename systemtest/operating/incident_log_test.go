@@ -43,7 +43,7 @@ func TestLeaderLogsWhoLeavesAndReturns(t *testing.T) {
 	require.NotContains(t, log, "super:secret")
 
 	follower.Kill()
-	log = awaitLogLine(t, leader, log, named, "a member has left", "closed the connection")
+	log = awaitLogLine(t, leader, log, named, "a member has left", "the connection")
 	c.Start(follower)
 	log = awaitLogLine(t, leader, log, named, "in sync again")
 

@@ -48,6 +48,3 @@ func NotADirectory(err error) bool {
 func CannotSync(err error) bool {
 	return errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || Is(err, syscall.EINVAL) || Is(err, syscall.EROFS)
 }
-
-// ClosedByPeer reports whether a connection has failed because its other end was closed.
-func ClosedByPeer(err error) bool { return Is(err, syscall.ECONNRESET) || Is(err, syscall.EPIPE) }

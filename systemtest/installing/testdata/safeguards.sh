@@ -97,7 +97,7 @@ works_with_vault() {
   cp -r tls ~/expiring
   zabkeeper cert --dir ~/expiring --client '' # the servers must get their new keys from Vault
   cp ~/expiring/server-*.pem tls
-  openssl x509 -in tls/client.pem -CA tls/ca.pem -CAkey tls/ca-key.pem -days 0 >soon.pem
+  openssl req -new -key tls/client.pem -subj /CN=soon | openssl x509 -req -CA tls/ca.pem -CAkey tls/ca-key.pem -days 0 >soon.pem
   openssl pkey -in tls/client.pem | cat soon.pem - >tls/soon.pem
   secrets="passwords.toml store.p12 $(grep -l 'PRIVATE KEY' tls/*)"
   ansible-vault encrypt $secrets
@@ -144,7 +144,7 @@ asks_before_setting_a_cluster_back() {
 # The restore fails on server 1, and the operator turns to server 2. Only server 3 has the data of an earlier recovery.
 marks_only_the_restored_voter() {
   zabkeeper set /later wanted
-  moment=$(zabkeeper get /later -o json | python3 -c "import json, sys; print(json.load(sys.stdin)['stat']['mzxid'])")
+  moment=$(zabkeeper stat /later | sed -n 's/^mZxid = //p')
   zabkeeper set /later mistake
   on 10.0.0.3 'zabkeeper backup restore --data /var/lib/zabkeeper/saved-old --id 3 --above 0x7000000000000 /var/lib/zabkeeper'
   on 10.0.0.1 'printf "#!/bin/sh\ntest \$1 != backup && exec /usr/bin/zabkeeper \"\$@\"\n" | install /dev/stdin /usr/local/bin/zabkeeper'
@@ -153,7 +153,7 @@ marks_only_the_restored_voter() {
   each 'test ! -e /var/lib/zabkeeper/restoring -a -d /var/lib/zabkeeper/saved-drill' 2 3
   fails_with 'A restore on 10.0.0.1 has not finished' play apply -e zabkeeper_create=true
 
-  answering yes "${drill[@]}" -e zabkeeper_source=10.0.0.2:/var/lib/zabkeeper -e "zabkeeper_restore_at=$(printf '0x%x' "$moment")" >said ||
+  answering yes "${drill[@]}" -e zabkeeper_source=10.0.0.2:/var/lib/zabkeeper -e "zabkeeper_restore_at=$moment" >said ||
     { cat said; return 1; }
   grep 'has later data than the source' said
   not grep 'The cluster has a leader' said

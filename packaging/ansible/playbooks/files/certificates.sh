@@ -49,10 +49,10 @@ choose_writable() {
       echo "warning: $name is $why; to renew it, run 'ansible-vault decrypt $(echo "$in_vault" | words)', and this playbook" >&2
     else
       echo "$in_vault" >>"$work/to-decrypt"
-      echo "$name is ${why:-renewed}" >>"$work/reasons"
+      if [ -n "$why" ]; then echo "$name is $why"; else echo "all are renewed"; fi >>"$work/reasons"
     fi
   done <"$work/made"
-  [ ! -s "$work/to-decrypt" ] || refuse "$(paste -s -d , "$work/reasons" | sed 's/,\([^ ]\)/, \1/g')" "$(words <"$work/to-decrypt")"
+  [ ! -s "$work/to-decrypt" ] || refuse "$(uniq "$work/reasons" | paste -s -d , - | sed 's/,\([^ ]\)/, \1/g')" "$(words <"$work/to-decrypt")"
 }
 
 [ ! -d "$tls" ] || cp -RL "$tls" "$work/tls"
@@ -73,7 +73,7 @@ fi
 stop_at_undecrypted "$@"
 status=0
 "$program" cert --nodes "$work/nodes.txt" --dir "$work/tls" "$@" >"$work/printed" 2>"$work/said" || status=$?
-sed "s|$work/tls|$tls|g; /^made /d" "$work/said" >&2
+sed "s|$work/tls|$tls|g; /^made /d; /^valid until /d; /--client is empty/d" "$work/said" >&2
 [ $status = 0 ] || exit $status
 # A renewal also prints ca.pem, which it leaves as it is.
 if [ -e "$tls/ca.pem" ]; then sed '\|/ca\.pem$|d' "$work/printed"; else cat "$work/printed"; fi >"$work/made"

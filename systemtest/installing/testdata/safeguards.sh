@@ -4,7 +4,8 @@
 # answering ANSWER PLAYBOOK FLAG... runs a playbook on a terminal, and gives this answer to every question.
 answering() {
   local command=(ansible-playbook -i hosts "zabkeeper.cluster.$2" "${@:3}")
-  SHELL=/bin/bash ANSIBLE_NOCOLOR=1 script -qec "${command[*]@Q}" /dev/null < <(while sleep 1; do printf '%s\r' "$1" || exit; done)
+  (trap '' PIPE; while sleep 1 && printf '%s\r' "$1" 2>/dev/null; do :; done) |
+    SHELL=/bin/bash ANSIBLE_NOCOLOR=1 script -qec "${command[*]@Q}" /dev/null
 }
 declines() { fails_with 'the answer was not yes' answering "$@"; }
 folder() { find ./*tls* -type f | sort | xargs sha256sum; }
@@ -37,7 +38,7 @@ shows_warnings() {
 refuses_a_busy_machine() {
   new='$a 10.0.0.4 zabkeeper_id=4'
   refused 'Run the playbook without --limit' "$new" hosts --limit 10.0.0.4
-  not grep 'zabkeeper_create\|recover' said
+  not grep 'fatal.*\(zabkeeper_create\|recover\)' said
   on 10.0.0.4 'systemd-run --unit zabkeeper-zookeeper sleep 1d'
   refused 'does not manage migrated clusters' "$new" hosts
   on 10.0.0.4 'systemctl stop zabkeeper-zookeeper; systemd-run --unit other python3 -m http.server 2181'

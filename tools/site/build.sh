@@ -11,29 +11,16 @@ rm -rf "$work" bin/site
 mkdir -p "$work"
 cp -r docs "$work/docs"
 cp CONTRIBUTING.md CHANGELOG.md "$work/docs"
+cp tools/site/site.css "$work/docs"
 cp tools/site/zensical.toml "$work"
 sed -i -E 's#\]\(docs/#](#g; s#\]\(([A-Z]+\.md)\)#](\1)#g' "$work"/docs/{CONTRIBUTING,CHANGELOG}.md
 find "$work/docs" -name '*.md' -exec sed -i -E 's#\]\(\.\./((\.\./)?(CONTRIBUTING|CHANGELOG)\.md)#](\1#g; s#\]\(\.\./\.\./(([a-z]+/|README)[^)]*)\)#](https://github.com/zabkeeper/zabkeeper/blob/main/\1)#g' {} +
+"$python" tools/site/prepare.py "$work"
 # The search ranks headings first, so design notes and rules would come before the users' pages. It leaves them out.
 sed -i '1i ---\nsearch:\n  exclude: true\n---\n' "$work"/docs/design/*.md "$work/docs/internals/rules.md"
-# The navigation has the headings of the first page, with the links below them.
-"$python" - "$work" <<'END'
-import json, pathlib, re, sys
-work = pathlib.Path(sys.argv[1])
-
-def part(title, pages):
-    return "{ %s = [%s] }" % (json.dumps(title), ", ".join(pages))
-
-def pages(text):
-    return map(json.dumps, re.findall(r"\]\(([\w/-]+\.md)\)", text))
-
-_, *parts = re.split(r"(?m)^## (.+)$", (work / "docs/index.md").read_text())
-nav = ['"index.md"'] + [part(title, pages(text)) for title, text in zip(parts[::2], parts[1::2])]
-settings = work / "zensical.toml"
-settings.write_text(settings.read_text().replace("nav = []", "nav = [" + ", ".join(nav) + "]"))
-END
 (cd "$work" && ../tools/site/bin/python -m zensical build --strict)
 mv "$work/site" bin/site
 rm -rf "$work"
+"$python" tools/site/check.py
 echo "The site is in bin/site. To read it, run this command and open http://localhost:8000"
 echo "  python3 -m http.server --bind localhost --directory bin/site 8000"

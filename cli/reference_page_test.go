@@ -56,8 +56,10 @@ func TestReferenceOfCommands(t *testing.T) {
 	if *update {
 		require.NoError(t, os.WriteFile(file, []byte(want), 0o644))
 	}
-	if got, err := os.ReadFile(file); err != nil || string(got) != want {
-		t.Errorf("%s is out of date (%v); run go test ./cli -run TestReferenceOfCommands -update", file, err)
+	got, err := os.ReadFile(file)
+	require.NoError(t, err)
+	if string(got) != want {
+		t.Errorf("%s is out of date; run go test ./cli -run TestReferenceOfCommands -update", file)
 	}
 }
 

@@ -19,9 +19,9 @@ This page lists every setting of a server. Put the ones that you want to change 
 'zabkeeper serve --config FILE'. The packages read '/etc/zabkeeper/server.toml'. To check a file, run
 'zabkeeper config check --config FILE'.
 
-Durations are strings such as '"2s"' or '"500ms"', and sizes are in bytes. The keys below a heading in brackets belong to the TOML table
-of that name, and the rest of this manual writes them as 'table.key'. For the keys of a 'zoo.cfg', see
-[ZooKeeper's settings](../zookeeper-settings.md).
+Durations are strings such as '"2s"' or '"500ms"', and sizes are in bytes. A key such as 'log.level' can also be written as 'level' below
+'[log]'. [Change the settings](../operate/changing.md) explains reloads and restarts, and [ZooKeeper's settings](../zookeeper-settings.md)
+has the keys of a 'zoo.cfg'.
 
 The page is generated from [sample.toml](../../config/sample.toml).
 `
@@ -31,31 +31,36 @@ func TestReferenceOfSettings(t *testing.T) {
 	const file = "../docs/reference/settings.md"
 	want := referencePage()
 	for _, s := range Defaults().settings() {
-		if !strings.Contains(want, "\n| `"+s.key+"` | `") {
+		if !strings.Contains(want, "\n### `"+s.key+"`\n\n") {
 			t.Errorf("the page lacks %s; does sample.toml have a heading above it?", s.key)
+		}
+	}
+	for _, section := range sampleSections() {
+		for _, key := range section.keys {
+			require.NotEmpty(t, key.comment, "sample.toml needs a comment above %s", key.name)
 		}
 	}
 	if *update {
 		require.NoError(t, os.WriteFile(file, []byte(want), 0o644))
 	}
-	if got, err := os.ReadFile(file); err != nil || string(got) != want {
-		t.Errorf("%s is out of date (%v); run go test ./config -run TestReferenceOfSettings -update", file, err)
+	got, err := os.ReadFile(file)
+	require.NoError(t, err)
+	if string(got) != want {
+		t.Errorf("%s is out of date; run go test ./config -run TestReferenceOfSettings -update", file)
 	}
 }
 
 // sampleSection is a table of sample.toml, or a part of its top level that begins with "## ".
 type sampleSection struct {
-	title  string
-	table  string // with a dot; empty at the top level
-	about  string // the comment above the table
-	groups []sampleGroup
+	title string
+	table string // with a dot; empty at the top level
+	about string // the comment above the table
+	keys  []sampleKey
 }
 
-// sampleGroup is a comment with the keys below it. The first group of a table may have no comment.
-type sampleGroup struct {
-	comment  string
-	keys     []string
-	defaults []string
+// sampleKey is a line "name = default", with the comment above it.
+type sampleKey struct {
+	name, defaultValue, comment string
 }
 
 func sampleSections() []*sampleSection {
@@ -75,56 +80,63 @@ func sampleSections() []*sampleSection {
 			current = &sampleSection{title: "`" + line + "`", table: strings.Trim(line, "[]") + ".", about: comment}
 			sections = append(sections, current)
 		case line != "":
-			current.add(comment, line)
+			name, value, _ := strings.Cut(line, " = ")
+			current.keys = append(current.keys, sampleKey{current.table + name, value, comment})
 		}
 		comment = ""
 	}
 	return sections
 }
 
-// add adds a line "key = default". A comment begins a new group.
-func (s *sampleSection) add(comment, line string) {
-	if comment != "" || len(s.groups) == 0 {
-		s.groups = append(s.groups, sampleGroup{comment: comment})
-	}
-	key, value, _ := strings.Cut(line, " = ")
-	group := &s.groups[len(s.groups)-1]
-	group.keys = append(group.keys, key)
-	group.defaults = append(group.defaults, value)
-}
-
 // otherDefaults completes the defaults that depend on other settings.
 var otherDefaults = map[string]string{"id": "; with a node table, this machine's row"}
+
+// reloadedKeys are the settings that a reload applies. A test of package server compares them with its own list.
+var reloadedKeys = []string{"access_file", "include", "log.level", "super_digest", "x509.super_user", "sasl.users", "sasl.old_passwords",
+	"sasl.jaas_file", "sasl.jaas_section", "sasl.super_users", "sasl.super_password"}
 
 func referencePage() string {
 	var b strings.Builder
 	b.WriteString(codeSpan.ReplaceAllString(referenceBegin, "$1`$2`"))
 	for _, section := range sampleSections() {
-		fmt.Fprintf(&b, "\n## %s\n\n", section.title)
+		fmt.Fprintf(&b, "\n## %s\n", section.title)
 		if section.about != "" {
-			b.WriteString(markCode(section.about) + "\n")
+			b.WriteString("\n" + markCode(section.about))
 		}
-		b.WriteString("| Setting | Default | Allowed values |\n|---|---|---|\n")
-		for _, group := range section.groups {
-			for i, key := range group.keys {
-				key = section.table + key
-				fmt.Fprintf(&b, "| `%s` | `%s`%s | %s |\n", key, group.defaults[i], otherDefaults[key], allowedValues(key))
-			}
-		}
-		for _, group := range section.groups {
-			if group.comment != "" {
-				fmt.Fprintf(&b, "\n**`%s`.**\n%s", strings.Join(group.keys, "`, `"), markCode(group.comment))
-			}
+		for _, key := range section.keys {
+			writeEntry(&b, key.name, key.comment, key.defaultValue)
 		}
 	}
 	return b.String()
+}
+
+func writeEntry(b *strings.Builder, key, meaning, defaultValue string) {
+	fmt.Fprintf(b, "\n### `%s`\n\n%s\nDefault: `%s`%s.", key, markCode(meaning), defaultValue, otherDefaults[key])
+	if allowed := allowedValues(key); allowed != "" {
+		fmt.Fprintf(b, " Allowed: %s.", allowed)
+	}
+	if slices.Contains(reloadedKeys, key) {
+		b.WriteString(" A reload applies it.")
+	} else {
+		b.WriteString(" Needs a restart.")
+	}
+	var zooKeys []string
+	for _, zoo := range zooTable {
+		if zoo.effect.sets == key {
+			zooKeys = append(zooKeys, zoo.pattern())
+		}
+	}
+	if len(zooKeys) > 0 {
+		fmt.Fprintf(b, " In a `zoo.cfg`: `%s`.", strings.Join(zooKeys, "`, `"))
+	}
+	b.WriteString("\n")
 }
 
 var (
 	// codeSpan matches text in single quotation marks, but no apostrophes.
 	codeSpan = regexp.MustCompile(`(^|\s)'([^']+)'`)
 	// codeInComment matches a command, a TOML value or table, and a name with an underscore.
-	codeInComment = regexp.MustCompile(`\B'[^'\n]+'\B|\[[^\]\n]+\]|\{[^}\n]+\}|"[^"\n]+"|\b\w+_\w+\b`)
+	codeInComment = regexp.MustCompile(`\B'[^'\n]+'\B|\[[^\]\n]+\]|\{[^}\n]+\}|"[^"\n]+"|\b(?:\w+\.)?\w+_\w+\b|\b(?:tls|admin)\.\w+|\B--\w+`)
 )
 
 // markCode turns a comment of sample.toml into Markdown.

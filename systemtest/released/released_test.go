@@ -1,6 +1,7 @@
 // Package released checks that each later version offers what a released version offered: commands with
 // their flags, settings, lines of a zoo.cfg, commands of the shell, HTTP routes, four-letter words, metrics, and the
-// packages for Go programs. Add to the lists what a new version offers, and never remove an entry.
+// packages for Go programs. Never remove an entry from the lists. Add one only for what a program does not print,
+// such as a route or a hidden flag, because systemtest/upgrades asks the last release for the rest.
 package released_test
 
 import (

@@ -65,6 +65,7 @@ for ((i = 0; i < 300; i++)); do
 done
 end_trace
 grep -e ' -> ' "$trace" || true
+echo "-- the winner repeats 'coordinator' until a majority follows it; its first proposal has no operation, and only begins its epoch"
 echo
 "$program" status --nodes "$table" || true # not captured, because a terminal gets a shorter report
 

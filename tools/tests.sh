@@ -49,9 +49,12 @@ await() {
   cat "$2"
 }
 
+# with_tests PACKAGE... prints those that have tests. 'go test' would print a line for each of the others.
+with_tests() { go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "$@"; }
+
 step "layout and unit tests"
 # Some tests wait, so more run at a time than there are processors.
-go test -vet=off -p 3 -parallel 8 -timeout 15m -skip "^$long_tests\$" $(unit_packages) || failed=true
+go test -vet=off -p 3 -parallel 8 -timeout 15m -skip "^$long_tests\$" $(with_tests $(unit_packages)) | tee bin/test/units.log || failed=true
 
 step "real clusters, and the scripts"
 await $clusters_pid bin/test/clusters.log
@@ -70,3 +73,4 @@ make test ran the quick unit tests, simulator seeds, the scripts, and real clust
 make test-all adds the long tests, the linter, the race detector, more seeds and mutants, other systems, upgrades from earlier versions,
 ZooKeeper's own clients and server, packages, the manual's commands, applications, and network faults. It needs Debian and root.
 END
+echo "$(cat bin/test/{units,clusters}.log | grep -c '^ok[[:space:]].*/zabkeeper') packages passed"

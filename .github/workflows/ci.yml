@@ -30,7 +30,8 @@ jobs:
       matrix:
         part: ${{ fromJSON(needs.parts.outputs.names) }}
     runs-on: ubuntu-latest
-    timeout-minutes: 40
+    # The limit of a part's tests in .ci/tiers.sh, and 15 minutes to prepare them.
+    timeout-minutes: ${{ matrix.part == 'installing' && 105 || 40 }}
     container:
       image: golang:1.26-bookworm # the tests use Debian's ZooKeeper
       # Tests create network namespaces, and boot machines on overlays. Those cannot keep their changes on the container's own overlay.

@@ -17,7 +17,7 @@ import (
 )
 
 // BenchmarkTop compares the processor time that a report takes with the time until 'zabkeeper top' asks for the next one. Each session has an
-// address of its own, an ephemeral znode and ten watches. BenchmarkActivity in package clients measures what requests pay.
+// address of its own, an ephemeral znode and ten watches.
 func BenchmarkTop(b *testing.B) {
 	for _, sessions := range []int{1000, 100_000} {
 		b.Run(fmt.Sprint(sessions), func(b *testing.B) {

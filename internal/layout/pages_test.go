@@ -17,7 +17,9 @@ var (
 	codeBlock = regexp.MustCompile("(?ms)^ *```.*?^ *```")
 	pageLink  = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading   = regexp.MustCompile(`(?m)^#+ (.+)$`)
-	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	// earlierAnchor keeps the address of a heading that was renamed.
+	earlierAnchor = regexp.MustCompile(`<a id="([^"]+)"></a>`)
+	notInSlug     = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
 // readPage returns a page of the repository without its code, and the anchors of its headings.
@@ -33,6 +35,9 @@ func readPageIn(t *testing.T, dir, name string) (text string, anchors []string) 
 	text = codeBlock.ReplaceAllString(string(b), "")
 	for _, h := range heading.FindAllStringSubmatch(text, -1) {
 		anchors = append(anchors, strings.ReplaceAll(notInSlug.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-"))
+	}
+	for _, a := range earlierAnchor.FindAllStringSubmatch(text, -1) {
+		anchors = append(anchors, a[1])
 	}
 	return text, anchors
 }
@@ -107,5 +112,27 @@ func TestLinksOfThePackagedManual(t *testing.T) {
 	}
 	for _, page := range findPages(t, dir, "*.md", "docs/*.md", "docs/*/*.md") {
 		checkLinks(t, dir, page)
+	}
+}
+
+var (
+	titledBlock = regexp.MustCompile("(?m)^ *```\\w* +title=\"([^\"]+)\"")
+	// unseen matches what GitHub does not show: comments, the first lines of blocks, and the targets of links.
+	unseen = regexp.MustCompile("(?s:<!--.*?-->)|(?m:^ *```.*)|\\]\\([^)]*\\)")
+)
+
+// TestFilesHaveVisibleNames: GitHub does not show the title of a block, so its section must name the file before it.
+func TestFilesHaveVisibleNames(t *testing.T) {
+	for _, page := range findPages(t, root, "README.md", "docs/*.md", "docs/*/*.md") {
+		text, err := os.ReadFile(path.Join(root, page))
+		require.NoError(t, err)
+		for section := range strings.SplitSeq(string(text), "\n## ") {
+			for _, at := range titledBlock.FindAllStringSubmatchIndex(section, -1) {
+				name := path.Base(section[at[2]:at[3]])
+				if !strings.Contains(unseen.ReplaceAllString(section[:at[0]], ""), name) {
+					t.Errorf("%s: name %s in the sentence before its block", page, name)
+				}
+			}
+		}
 	}
 }

@@ -15,10 +15,13 @@ import (
 // markdown returns the generated part of the page.
 func markdown(p *report, notes map[string]string) string {
 	var b strings.Builder
-	writeConditions(&b, p)
+	b.WriteString(headline(p))
+	b.WriteString("\nA cell below has the median of the runs, and under it the lowest and the highest. " +
+		"See also [how they were measured](#how-the-figures-were-measured).\n")
 	for _, s := range sections {
 		writeSection(&b, &s, p)
 	}
+	writeConditions(&b, p)
 	writeNotes(&b, p, notes)
 	writeFailures(&b, p)
 	return b.String()
@@ -35,7 +38,7 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	if len(table) == 1 {
 		return
 	}
-	fmt.Fprintf(b, "\n### %s\n\n", s.title)
+	fmt.Fprintf(b, "\n## %s\n\n", s.title)
 	if _, ok := chart(s, results); ok {
 		fmt.Fprintf(b, "![%s](benchmarks/%s.svg)\n\n", s.title, s.chart)
 	}
@@ -173,6 +176,7 @@ func formatNumber(v float64, digits int) string {
 // writeConditions describes how the figures were measured.
 func writeConditions(b *strings.Builder, results *report) {
 	m := &results.Machine
+	b.WriteString("\n## How the figures were measured\n\n")
 	fmt.Fprintf(b, "Measured by `make bench-compare` on %s, at most %d open files for a process.\n", m.String(), m.Files)
 	fmt.Fprintf(b, "Versions: zabkeeper built with %s", m.Versions["go"])
 	if v := m.Versions[zooKeeper]; v != "" {
@@ -198,11 +202,10 @@ const methodText = `
 Three servers of each kind and the load generator share the machine. zabkeeper and ZooKeeper each have their own defaults, but no limit
 on connections. Values have 100 bytes unless a row says otherwise. Memory is that of the server that uses the most.
 
-A cell has the median of the runs, and below it the lowest and the highest. A ratio is zabkeeper's median divided by the other one, as
-the table shows them. More is better for rates, and less is better for time and memory. **Level** means that the runs do not tell the
-two apart: their ranges overlap, or their medians differ by at most %.0f %%.
+A ratio is zabkeeper's median divided by the other one, as the table shows them. More is better for rates, and less is better for time
+and memory. **Level** means that the runs do not tell the two apart: their ranges overlap, or their medians differ by at most %.0f %%.
 
-Runs of each row, unless it names others: %s.
+Unless a row says otherwise, its number of runs is %s.
 These builds were measured:
 
 `
@@ -266,7 +269,7 @@ func writeNotes(b *strings.Builder, p *report, notes map[string]string) {
 		}
 	}
 	if len(lines) > 0 {
-		b.WriteString("\n### Notes on the figures\n\n" + strings.Join(lines, ""))
+		b.WriteString("\n## Notes on the figures\n\n" + strings.Join(lines, ""))
 	}
 }
 
@@ -298,7 +301,7 @@ func writeFailures(b *strings.Builder, p *report) {
 			strings.ReplaceAll(text, "`", "'")))
 	}
 	if len(lines) > 0 {
-		b.WriteString("\n### Failed runs\n\n" + strings.Join(lines, ""))
+		b.WriteString("\n## Failed runs\n\n" + strings.Join(lines, ""))
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// These lines enclose the generated part of benchmarks.md.
+// These lines enclose the generated part of benchmarks.md, and of the README.
 const (
 	markerBegin = "<!-- compare: make bench-compare writes this -->"
 	markerEnd   = "<!-- compare ends -->"
@@ -45,7 +45,28 @@ func publish(out string, results *report, notes map[string]string) error {
 	if err != nil {
 		return err
 	}
-	text, err := replaceGenerated(string(page), markdown(results, notes))
+	if err := writeGenerated(path, page, markdown(results, notes)); err != nil {
+		return err
+	}
+	return publishHeadline(out, results)
+}
+
+// publishHeadline updates the README's table, if the report goes into the manual.
+func publishHeadline(out string, results *report) error {
+	root, isManual := strings.CutSuffix(filepath.Clean(out), filepath.FromSlash("docs/reference"))
+	if !isManual {
+		return nil
+	}
+	path := filepath.Join(root, "README.md")
+	page, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	return writeGenerated(path, page, headline(results))
+}
+
+func writeGenerated(path string, page []byte, generated string) error {
+	text, err := replaceGenerated(string(page), generated)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
@@ -62,5 +83,6 @@ func replaceGenerated(page, text string) (string, error) {
 	if !ok {
 		return "", errMarkers
 	}
-	return before + markerBegin + "\n" + strings.TrimSpace(text) + "\n" + markerEnd + after, nil
+	// Without the empty lines, a marker would become a row of a table.
+	return before + markerBegin + "\n\n" + strings.TrimSpace(text) + "\n\n" + markerEnd + after, nil
 }

@@ -48,7 +48,7 @@ func TestMarkdown(t *testing.T) {
 		"| get 50x10 | 1,000,000/s | failed |  | 1 |\n",
 		"- **set 50x10, p99**: zabkeeper is behind ZooKeeper. Batches wait for the sync.\n",
 		"- ZooKeeper, get, round 1: `it | 'broke' quite`\n",
-		"names others: 3.",
+		"number of runs is 3.",
 		"on 2 cores of a <CPU>", "on version 17", "- 1.2.3 at commit `abc`: 2026-01-02, loads of up to 5 s.\n",
 	} {
 		if !strings.Contains(text, want) {
@@ -188,7 +188,14 @@ func TestBenchmarkPageIsCurrent(t *testing.T) {
 			t.Errorf("there is a note about %s, but the page has no such row", row)
 		}
 	}
-	if want, err := replaceGenerated(string(page), markdown(results, notes)); err != nil || want != string(page) {
-		t.Errorf("the page is outdated (%v): run 'go run ./tools/compare --page'", err)
+	readme, err := os.ReadFile("../../README.md")
+	require.NoError(t, err)
+	for text, generated := range map[string]string{string(page): markdown(results, notes), string(readme): headline(results)} {
+		want, err := replaceGenerated(text, generated)
+		require.NoError(t, err)
+		if want != text {
+			t.Error("the page or the README is outdated: run 'go run ./tools/compare --page'")
+		}
 	}
+	require.Equal(t, len(headlineRows)+2, strings.Count(headline(results), "\n"), "every headline has figures")
 }

@@ -11,11 +11,11 @@ import (
 const (
 	chartWidth  = 760
 	chartMargin = 12
-	labelWidth  = 300 // left of the bars
+	labelHeight = 17  // a label stands above its bars, because its width depends on the reader's font
 	valueWidth  = 110 // right of the longest bar
 	barHeight   = 13
 	barGap      = 2
-	groupGap    = 12
+	groupGap    = 8
 	headHeight  = 58
 )
 
@@ -87,6 +87,7 @@ func chartGroup(b *strings.Builder, r *tableRow, s *summary, peers []string, y i
 		title += " (less is better)"
 	}
 	writeText(b, "", chartMargin, y+barHeight-2, title)
+	y += labelHeight
 	for _, peer := range peers {
 		v, ok := s.Medians[peer]
 		if !ok {
@@ -94,11 +95,11 @@ func chartGroup(b *strings.Builder, r *tableRow, s *summary, peers []string, y i
 		}
 		width := 1.0
 		if most > 0 {
-			width = max(width, v/most*(chartWidth-labelWidth-valueWidth))
+			width = max(width, v/most*(chartWidth-chartMargin-valueWidth))
 		}
-		fmt.Fprintf(b, `<rect class="%s" x="%d" y="%d" width="%.1f" height="%d"/>`+"\n", peer, labelWidth, y,
+		fmt.Fprintf(b, `<rect class="%s" x="%d" y="%d" width="%.1f" height="%d"/>`+"\n", peer, chartMargin, y,
 			width, barHeight)
-		writeText(b, "", labelWidth+int(width)+6, y+barHeight-2, r.format(v))
+		writeText(b, "", chartMargin+int(width)+6, y+barHeight-2, r.format(v))
 		y += barHeight + barGap
 	}
 	return y + groupGap

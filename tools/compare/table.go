@@ -29,8 +29,8 @@ const (
 )
 
 var sections = []section{
-	{"Imitations of programs: time", "programs", programRows("")},
-	{"Imitations of programs: CPU time of all servers", "programs-cpu", programRows("-cpu")},
+	{"Application-like workloads: time", "programs", programRows("")},
+	{"Application-like workloads: CPU time of all servers", "programs-cpu", programRows("-cpu")},
 	{"Operations per second (connections x requests in flight)", "throughput", []tableRow{
 		{id: "set", measure: "set", title: "set 50x10", unit: perSecondUnit},
 		{id: "set-deep", measure: "set-deep", title: "set 50x100", unit: perSecondUnit},

@@ -78,12 +78,16 @@ func (g *Gauge) Record(r Reading) {
 	g.current.Store(&f)
 }
 
+// freeBytesMax is the most free space that counts. File systems without a size, such as Amazon EFS, report almost the largest
+// int64 as free, and adding the server's files to that would overflow.
+const freeBytesMax = 1 << 50
+
 // room returns the room on a disk where the server's files take this many bytes; 0 if that is unknown.
 func (g *Gauge) room(s Space, own int64) int64 {
 	if !g.believes(s) {
 		return 0
 	}
-	return s.Free + own
+	return min(s.Free, freeBytesMax) + own
 }
 
 func (g *Gauge) believes(s Space) bool { return s.Free > 0 || s.Size > 0 && g.ranOut.Load() }

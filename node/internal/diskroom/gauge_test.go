@@ -1,6 +1,7 @@
 package diskroom
 
 import (
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,6 +40,16 @@ func TestTheLimitFollowsFromTheRoom(t *testing.T) {
 		"another program's file": {[]Reading{oneDisk(1256, 0), oneDisk(1256, 0), oneDisk(100, 0), oneDisk(100, 0)}, 25},
 	} {
 		require.Equal(t, c.wantMiB*mib, measured(Options{}, c.readings...).TreeBytesMax(), name)
+	}
+}
+
+func TestAFileSystemWithoutASizeLimitsNothing(t *testing.T) {
+	const reported = math.MaxInt64 - mib + 1 // by Amazon EFS, which counts new files only later
+	space := Space{Free: reported, Size: reported, Device: 1}
+	for _, ownMiB := range []int64{0, 64, 320, 10_000} {
+		g := measured(Options{}, Reading{Snapshots: space, Log: space, LogBytes: ownMiB * mib})
+		require.Greater(t, g.TreeBytesMax(), int64(1<<40), "with %d MiB of log", ownMiB)
+		require.False(t, g.SnapshotDue(1000*mib, 1000*mib), "with %d MiB of log", ownMiB)
 	}
 }
 

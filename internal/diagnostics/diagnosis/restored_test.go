@@ -13,6 +13,7 @@ func TestAdviceForARestoredServer(t *testing.T) {
 	const (
 		bothCases = "If the other servers still serve clients, leave them alone"
 		mistake   = "Leave the servers that still serve clients alone"
+		noTable   = "Keep the restored data"
 	)
 	for name, c := range map[string]struct {
 		role    role.Role
@@ -21,6 +22,7 @@ func TestAdviceForARestoredServer(t *testing.T) {
 	}{
 		"the old leader serves":           {role.Leader, "old", mistake},
 		"an old follower serves":          {role.Follower, "old", mistake},
+		"a new machine has no node table": {role.Standalone, "its own", noTable},
 		"an old server has no quorum":     {NotServing, "old", bothCases},
 		"an old server only serves reads": {role.ReadOnly, "old", bothCases},
 		"the recovery has just ended":     {role.Follower, "restored", bothCases},

@@ -18,6 +18,13 @@ func CheckRestoring(fsys vfs.FS, dir string) error {
 	if names, _ := fsys.List(dir); !slices.Contains(names, RestoringDir) { // if dir is unreadable, a later step reports that
 		return nil
 	}
+	// The operator creates the mark, so it can also be beside data that was never moved aside, or was put back.
+	metas, _ := (&Dir{fs: fsys, dir: dir}).slots() // the advice below also fits an unreadable file
+	if slices.ContainsFunc(metas, func(m Meta) bool { return m.Boots > 0 }) {
+		return fmt.Errorf("%s is marked for a restore, but still has the data of a server. To continue with that data, "+
+			"delete the folder %s. Only if you want a new cluster, move the data aside, and run 'zabkeeper backup restore --data'",
+			dir, path.Join(dir, RestoringDir))
+	}
 	return fmt.Errorf("a restore into %s has not finished, and without it the servers could found a cluster with an empty tree; "+
 		"wait for 'zabkeeper backup restore --data', or run it again. %s", dir, GiveRestoreUp(dir))
 }

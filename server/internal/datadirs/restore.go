@@ -22,13 +22,17 @@ func CheckEmpty(settings Settings) error {
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	if found != "" {
-		return fmt.Errorf("nothing was restored, because there is data in %s. If the other servers still serve clients, "+
-			"no restore is needed: a server copies their data. Only if you want a new cluster without the later writes of this one, "+
-			"stop all servers, and move this data aside into %s, also that of any separate log. Leave myid and the files of the settings",
-			found, filepath.Join(settings.Data, "saved-NAME"))
+	if found == "" {
+		return nil
 	}
-	return nil
+	unmark := ""
+	if mark := filepath.Join(settings.Data, datadir.RestoringDir); exists(mark) {
+		unmark = " In that case, delete the folder " + mark + ", which keeps this server from starting."
+	}
+	return fmt.Errorf("nothing was restored, because there is data in %s. If the other servers still serve clients, "+
+		"no restore is needed: a server copies their data.%s Only if you want a new cluster without the later writes of this one, "+
+		"stop all servers, and move this data aside into %s, also that of any separate log. Leave myid and the files of the settings",
+		found, unmark, filepath.Join(settings.Data, "saved-NAME"))
 }
 
 // findData returns a place that has data, or "".

@@ -49,6 +49,15 @@ func TestWhatCountsAsData(t *testing.T) {
 	}
 }
 
+// The manual has the operator create the mark, which would otherwise stop a working server at its next restart.
+func TestRefusalNamesTheMark(t *testing.T) {
+	data := t.TempDir()
+	createFiles(t, data, "starts/1.a")
+	require.NotContains(t, CheckEmpty(Settings{Data: data}).Error(), "delete")
+	createFiles(t, data, "restoring/lock")
+	require.ErrorContains(t, CheckEmpty(Settings{Data: data}), "delete the folder "+filepath.Join(data, "restoring"))
+}
+
 func TestForeignFiles(t *testing.T) {
 	data := t.TempDir()
 	createFiles(t, data, "myid", "saved-1/meta", "snap/lost+found/1", "txlog/lock", "log/syslog", "dpkg/status")

@@ -192,7 +192,7 @@ func decode(name string, text []byte) (map[string]any, error) {
 			p := Problem{File: name, Line: parseErr.Position.Line, What: parseErr.Message, Fix: badSyntax(parseErr.Message, text, parseErr.Position.Line)}
 			// Replace the description and the advice, because both may quote the password.
 			if mayHavePassword(text, p.Line) && !definedTwice.MatchString(p.What) {
-				p.What, p.Fix = "a password without quotation marks, or another mistake", `write KEY = "PASSWORD"`
+				p.What, p.Fix = describeHiddenMistake(text, p.Line)
 			}
 			return nil, Problems{p}
 		}

@@ -32,6 +32,17 @@ func mayHavePassword(text []byte, line int) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(lines)), isSecret)
 }
 
+// describeHiddenMistake describes a line for which mayHavePassword holds, without its text.
+func describeHiddenMistake(text []byte, line int) (what, fix string) {
+	for key, keyLine := range keyLines(text) {
+		if keyLine == line && isSecret(key) {
+			return "a password without quotation marks, or another mistake", `write KEY = "PASSWORD"`
+		}
+	}
+	return "a syntax error, whose text is not shown because this file has passwords",
+		"write KEY = VALUE or [SECTION], with quotation marks around each text, and commas in a list"
+}
+
 // lineOfValue returns the line of a key whose value is invalid. In a table of users, it is the line of the first user
 // whose password is not a string, if that user has a line of its own.
 func lineOfValue(key string, value any, lines map[string]int) int {

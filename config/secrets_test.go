@@ -35,6 +35,17 @@ func TestMistakeAmongPasswordsHasItsLineButNotItsText(t *testing.T) {
 	}
 }
 
+func TestOtherMistakeIsNotCalledAPassword(t *testing.T) {
+	for text, want := range map[string]string{
+		"four_letter_words = [\n\"srvr\",\nruok]\n[sasl.users]\nbob = \"pw\"\n": "server.toml:3: a syntax error",
+		"snapshots_kept 5\njoin_token = \"token\"\n":                            "server.toml:1: a syntax error",
+		"[sasl.users]\nbob = pw\n":                                              "server.toml:2: a password without quotation marks",
+	} {
+		_, err := decode("server.toml", []byte(text))
+		require.ErrorContains(t, err, want)
+	}
+}
+
 func TestDescribeChangedShowsNoTexts(t *testing.T) {
 	c := Defaults()
 	require.Empty(t, DescribeChanged(c))

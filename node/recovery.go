@@ -49,6 +49,9 @@ func (n *Node) recover(room diskroom.Options) (zab.Recovered, error) {
 	}
 	n.disk = d
 	n.recovery = monitor.Recovery{Took: time.Since(began), Replayed: found.Replayed}
+	if found.Crashed {
+		n.log.Info().Msg("the previous run did not shut down cleanly: the server was killed or has failed, or its machine went down")
+	}
 	if found.SetAside != "" {
 		n.log.Warn().Str("dir", n.opt.DataDir).Str("names", found.SetAside+"*").Msg("this server ran standalone before it had " +
 			"this node table, and no client has written to it: its files are set aside and can be deleted")

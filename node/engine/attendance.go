@@ -11,6 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -31,6 +32,7 @@ type absence struct {
 	code    diagnosis.Code
 	message string
 	why     string
+	lag     clock.Millis // 0 unless the member is connected and lags
 }
 
 // attendance writes a leader's log of its members: when one leaves or falls behind, and when it is in sync again. Only
@@ -72,6 +74,9 @@ func (m *attendee) noteAbsent(log *zerolog.Logger, state absence, now time.Durat
 	}
 	m.debt = max(m.debt, now) + absenceEvery
 	line := log.Warn().EmbedObject(state.code).Str("why", state.why)
+	if state.message == followerLags {
+		line = line.Int64("lag_ms", int64(state.lag))
+	}
 	if m.unlogged > 1 {
 		line = line.Int("times", m.unlogged)
 	}
@@ -131,19 +136,27 @@ func (e *Engine) noteAttendance() {
 func (m *attendee) describe(follower *zab.FollowerStatus, doubt string) absence {
 	switch {
 	case follower != nil && follower.Behind:
-		why := fmt.Sprintf("it %s, and lags by %v", cmp.Or(doubt, "is slow"), millis(follower.Lag))
-		return absence{diagnosis.NotInSync, "a follower is no longer in sync; check its disk and its network", why}
+		return absence{
+			code:    diagnosis.NotInSync,
+			message: followerLags,
+			why:     "it " + cmp.Or(doubt, "is slow"),
+			lag:     follower.Lag,
+		}
 	case m.lostBy != "":
-		return absence{diagnosis.ServerDown, memberLeft, m.lostBy}
+		return absence{code: diagnosis.ServerDown, message: memberLeft, why: m.lostBy}
 	case follower != nil:
-		return absence{diagnosis.NotInSync, "a member is not in sync yet", "it is catching up"}
+		return absence{code: diagnosis.NotInSync, message: "a member is not in sync yet", why: "it is catching up"}
 	case m.present || m.logged.code == diagnosis.NotInSync:
-		return absence{diagnosis.NoAnswer, memberLeft, "this leader has closed the link, because the member was silent for too long or was refused"}
+		const why = "this leader has closed the link, because the member was silent for too long or was refused"
+		return absence{code: diagnosis.NoAnswer, message: memberLeft, why: why}
 	}
-	return absence{diagnosis.NoAnswer, cmp.Or(m.logged.message, "a member is missing"), "it has not connected to this leader"}
+	return absence{code: diagnosis.NoAnswer, message: cmp.Or(m.logged.message, "a member is missing"), why: "it has not connected to this leader"}
 }
 
-const memberLeft = "a member has left"
+const (
+	memberLeft   = "a member has left"
+	followerLags = "a follower is no longer in sync; check its disk and its network"
+)
 
 // noteLostLink logs at once that the link of a follower has broken. Call it before the core forgets the link.
 func (e *Engine) noteLostLink(link zab.LinkID, err error) {
@@ -154,7 +167,7 @@ func (e *Engine) noteLostLink(link zab.LinkID, err error) {
 	}
 	member := e.health.attendance.of(id, e.host.Now())
 	member.lostBy = describeLostLink(err)
-	member.noteAbsent(e.logAbout(id), absence{diagnosis.ServerDown, memberLeft, member.lostBy}, e.host.Now())
+	member.noteAbsent(e.logAbout(id), absence{code: diagnosis.ServerDown, message: memberLeft, why: member.lostBy}, e.host.Now())
 }
 
 func describeLostLink(err error) string {

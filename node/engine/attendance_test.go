@@ -15,7 +15,7 @@ import (
 func TestFlappingMemberCannotFloodTheLog(t *testing.T) {
 	var out bytes.Buffer
 	log := zerolog.New(&out)
-	left := absence{diagnosis.ServerDown, memberLeft, "a reason"}
+	left := absence{code: diagnosis.ServerDown, message: memberLeft, why: "a reason"}
 	member := &attendee{present: true}
 	now := time.Second
 	for ; now < 10*time.Minute; now += time.Second {

@@ -46,9 +46,11 @@ func TestLeaderLogsWhoLeavesAndReturns(t *testing.T) {
 	log = awaitLogLine(t, leader, log, named, "a member has left", "the connection")
 	c.Start(follower)
 	log = awaitLogLine(t, leader, log, named, "in sync again")
+	awaitLogLine(t, follower, "", "did not shut down cleanly")
+	require.NotContains(t, log, "did not shut down cleanly")
 
 	follower.Signal(syscall.SIGSTOP)
-	log = awaitLogLine(t, leader, log, named, "no longer in sync", "does not answer")
+	log = awaitLogLine(t, leader, log, named, "no longer in sync", "does not answer", `"lag_ms":`)
 	follower.Signal(syscall.SIGCONT)
 	awaitLogLine(t, leader, log, named, "in sync again")
 

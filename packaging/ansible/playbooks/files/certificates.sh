@@ -55,8 +55,14 @@ choose_writable() {
   [ ! -s "$work/to-decrypt" ] || refuse "$(uniq "$work/reasons" | paste -s -d , - | sed 's/,\([^ ]\)/, \1/g')" "$(words <"$work/to-decrypt")"
 }
 
-[ ! -d "$tls" ] || cp -RL "$tls" "$work/tls"
-[ ! -d "$tls" ] || chmod -R u+w "$work/tls"
+# The usual run needs no copy, so it does not depend on the folder's other files, which may be unreadable.
+in_place=false
+if [ "$mode" = write ] && [ -z "$(encrypted "$tls"/*.pem)" ]; then
+  in_place=true
+elif [ -d "$tls" ]; then
+  cp -RL "$tls" "$work/tls"
+  chmod -R u+w "$work/tls"
+fi
 while read -r content name; do
   [ -z "$name" ] || echo "$content" | base64 -d >"$work/$name"
 done
@@ -65,7 +71,7 @@ if [ "$mode" = foreign ]; then
   "$program" cert --nodes "$work/nodes.txt" --dir "$work/tls" --foreign
   exit
 fi
-if [ "$mode" = write ] && [ -z "$(encrypted "$tls"/*.pem)" ]; then
+if $in_place; then
   "$program" cert --nodes "$work/nodes.txt" --dir "$tls" "$@"
   exit
 fi

@@ -32,6 +32,8 @@ examine() {
 print_state() { echo "{zxid: '$zxid', number: $((${zxid:-0})), as_of: '$as_of', ms: $(date -d "$as_of" +%s%3N)}"; }
 
 holdings() {
+  # All machines load a second tree at once, perhaps beside a working server. If memory runs out, the kernel must spare that server.
+  echo 1000 2>/dev/null >/proc/self/oom_score_adj || true
   highest=0 own='{}' unreadable=false
   for folder in "$data" "$data"/saved-*; do
     # The names of the files are a lower bound, which is all that is left of a directory that cannot be read.

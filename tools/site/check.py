@@ -9,13 +9,14 @@ from markdown_it import MarkdownIt
 
 
 class Outline(html.parser.HTMLParser):
-    """What a reader follows on a page: the items of lists with their numbers, the blocks of code, and the warnings."""
+    """What a reader follows on a page: the items of lists with their numbers, the blocks of code, the cells of tables, and the warnings."""
 
     def __init__(self, text):
         super().__init__()
         self.parts = []
         self.lists = []  # the next number of each open list, or None for bullets
         self.code = None  # the text of the open block
+        self.cell = None  # the text of the open cell
         self.feed(text)
 
     def handle_starttag(self, tag, attributes):
@@ -31,6 +32,8 @@ class Outline(html.parser.HTMLParser):
             self.lists[-1] += 1
         elif tag == "pre":
             self.code = ""
+        elif tag == "td":
+            self.cell = ""
         elif attributes.get("class") == "admonition warning":
             self.parts.append("a warning")
 
@@ -40,10 +43,15 @@ class Outline(html.parser.HTMLParser):
         elif tag == "pre":
             self.parts.append("at depth %d, the code %r" % (len(self.lists), self.code.strip("\n").expandtabs(4)))
             self.code = None
+        elif tag == "td":
+            self.parts.append("the cell %r" % " ".join(self.cell.split()))
+            self.cell = None
 
     def handle_data(self, data):
         if self.code is not None:
             self.code += data
+        elif self.cell is not None:
+            self.cell += data
         elif "[!WARNING]" in data:
             self.parts.append("a warning")
 
@@ -75,7 +83,7 @@ def main():
     found = ["%s: %s" % (source, problem) for source in sources for problem in problems(source)]
     if found:
         sys.exit("\n".join(found))
-    print("The steps and the code of %d pages are as in their source." % len(sources))
+    print("The steps, the code and the tables of %d pages are as in their source." % len(sources))
 
 
 main()

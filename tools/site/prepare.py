@@ -51,6 +51,16 @@ def with_boxes(page):
     return re.sub(r"(?m)^> \[!WARNING\]\n((?:>.*\n)+)", box, page)
 
 
+def with_plain_bars(page):
+    """In a table, GitHub needs a backslash before a bar in code. The site's Markdown would show that backslash."""
+    lines = page.split("\n")
+    for token in MarkdownIt().enable("table").parse(page):
+        if token.type == "tr_open":
+            row = token.map[0]
+            lines[row] = re.sub(r"`[^`]*`", lambda code: code[0].replace("\\|", "|"), lines[row])
+    return "\n".join(lines)
+
+
 def navigation(text, level=2):
     """Returns the entries of the navigation: the links of the first page, grouped by its headings."""
     head, *parts = re.split(r"(?m)^%s (.+)$" % ("#" * level), text)
@@ -65,7 +75,7 @@ def navigation(text, level=2):
 
 def main(work):
     for page in (work / "docs").rglob("*.md"):
-        page.write_text(with_boxes(with_deep_lists(page.read_text())))
+        page.write_text(with_boxes(with_deep_lists(with_plain_bars(page.read_text()))))
     entries = navigation((work / "docs/index.md").read_text())
     settings = work / "zensical.toml"
     settings.write_text(settings.read_text().replace("nav = []", "nav = [%s]" % ", ".join(entries)))

@@ -20,8 +20,8 @@ This page lists every setting of a server. Put the ones that you want to change 
 'zabkeeper config check --config FILE'.
 
 Durations are strings such as '"2s"' or '"500ms"', and sizes are in bytes. A key such as 'log.level' can also be written as 'level' below
-'[log]'. [Change the settings](../operate/changing.md) explains reloads and restarts, and [ZooKeeper's settings](../zookeeper-settings.md)
-has the keys of a 'zoo.cfg'.
+'[log]'. [Change the settings](../operate/changing.md) explains reloads and restarts. A certificate that is renewed under the same file name
+needs neither. The keys of a 'zoo.cfg' can have other units and defaults; see [ZooKeeper's settings](../zookeeper-settings.md).
 
 The page is generated from [sample.toml](../../config/sample.toml).
 `
@@ -122,7 +122,7 @@ func writeEntry(b *strings.Builder, key, meaning, defaultValue string) {
 	}
 	var zooKeys []string
 	for _, zoo := range zooTable {
-		if zoo.effect.sets == key {
+		if zoo.effect.sets == key || strings.Contains(zoo.effect.handledBy, "`"+key+"`") {
 			zooKeys = append(zooKeys, zoo.pattern())
 		}
 	}

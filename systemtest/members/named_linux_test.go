@@ -49,7 +49,7 @@ var uses = map[string]use{
 	"diff":           {args: "SERVER SERVER"},
 	"edit":           {args: "/whose", mayFail: true},
 	"elect":          {args: "/election true"},
-	"elect-leader":   {mayFail: true},
+	"elect-leader":   {args: "--to 9", mayFail: true},
 	"fault":          {args: "none", mayFail: true},
 	"find":           {args: "/"},
 	"follow":         {args: "SERVER", mayFail: true},

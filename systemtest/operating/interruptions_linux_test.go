@@ -40,7 +40,7 @@ var finiteCommands = map[string]string{
 	"du":             "$P",
 	"edit":           "$P",
 	"elect":          "$P echo led",
-	"elect-leader":   "",
+	"elect-leader":   "--to 1",
 	"export":         "$P",
 	"fault":          "$SERVER",
 	"find":           "$P",

@@ -65,7 +65,8 @@ for ((i = 0; i < 300; i++)); do
 done
 end_trace
 grep -e ' -> ' "$trace" || true
-echo "-- the winner repeats 'coordinator' until a majority follows it; its first proposal has no operation, and only begins its epoch"
+echo "-- the winner repeats 'coordinator' until a majority has promised its epoch"
+echo "-- the empty proposal confirms that both logs agree"
 echo
 "$program" status --nodes "$table" || true # not captured, because a terminal gets a shorter report
 

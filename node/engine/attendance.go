@@ -124,7 +124,7 @@ func (e *Engine) noteAttendance() {
 			if !member.present {
 				member.notePresent(e.logAbout(id), now)
 			}
-		case !member.present && member.lostBy == "" && now-member.since < arrivalTime:
+		case !member.present && member.lostBy == "" && now-member.since < arrivalTime: // it may still be connecting
 		case follower != nil && !follower.Behind && member.logged != (absence{}): // it is back, and catches up
 		default:
 			member.noteAbsent(e.logAbout(id), member.describe(follower, core.Doubt(id, 0)), now)

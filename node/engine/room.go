@@ -107,7 +107,8 @@ func (w *logWriter) removeOldest() bool {
 	case errors.Is(err, disk.ErrTwoHistories):
 		e.opt.Fail(stopReason(err))
 	default:
-		if w.removalFailures.failures++; w.removalFailures.worthLogging() {
+		w.removalFailures.failures++
+		if w.removalFailures.worthLogging() {
 			e.opt.Log.Warn().Err(err).Msg("the disk is full, and old files could not be removed")
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/zabkeeper/zabkeeper/cli/internal/flaghelp"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
@@ -30,7 +31,7 @@ import (
 func Help() string {
 	c := &cobra.Command{}
 	new(Flags).AddTo(c)
-	return help + c.Flags().FlagUsages()
+	return help + flaghelp.List(c.Flags())
 }
 
 // connectionFlagAnnotation is the annotation of the flags of this package, by which help texts recognize them.
@@ -49,9 +50,9 @@ var addTemplateFunction = sync.OnceFunc(func() {
 			}
 		})
 		if !others {
-			return own.FlagUsages()
+			return flaghelp.List(own)
 		}
-		return own.FlagUsages() + `
+		return flaghelp.List(own) + `
 To choose servers, log in or encrypt: --server, --cluster, --auth, --tls and
 others; see 'zabkeeper help clusters'.`
 	})

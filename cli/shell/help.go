@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flaghelp"
 	"github.com/zabkeeper/zabkeeper/cli/internal/reflow"
 )
 
@@ -82,7 +83,7 @@ func (c *command) help() string {
 	if c.flags != nil {
 		set := pflag.NewFlagSet(c.name, pflag.ContinueOnError)
 		c.flags(set)
-		text += "\nFlags:\n" + set.FlagUsages()
+		text += "\nFlags:\n" + flaghelp.List(set)
 	}
 	return text
 }

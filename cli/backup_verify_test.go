@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -57,6 +58,16 @@ func TestVerifyComparesCopies(t *testing.T) {
 	status, _, stderr := run("", "backup", "verify", "--contains", "0x100000002", data)
 	require.Equal(t, console.StatusUsage, status)
 	require.Contains(t, stderr, "not a whole mark")
+}
+
+// The search for the last change makes so much garbage that Go's default lets the heap grow to twice the tree.
+func TestVerifyCollectsGarbageEarly(t *testing.T) {
+	const goDefault = 100
+	backups, _ := twoCopies(t)
+	t.Setenv("GOGC", "")
+	defer debug.SetGCPercent(debug.SetGCPercent(goDefault))
+	succeed(t, "backup", "verify", backups)
+	require.Less(t, debug.SetGCPercent(goDefault), goDefault)
 }
 
 func damageLaterWrite(t *testing.T, data string) {

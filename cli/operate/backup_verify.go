@@ -47,6 +47,7 @@ another machine. The answer does not affect the exit status.`,
 }
 
 func (v *verifier) run(ctx context.Context, address string) error {
+	spareMemory() // a recovery runs this command beside servers, also in their containers
 	wanted, err := v.wantedMarks(ctx)
 	if err != nil {
 		return err

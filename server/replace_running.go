@@ -16,7 +16,7 @@ import (
 
 // A Kubernetes Deployment starts the new pod before it ends the old one, with the same volume but
 // with other ports. ZooKeeper locks nothing, so only its open log shows that it still runs (design
-// note "A single server looks for a running ZooKeeper").
+// note "A server looks for a running ZooKeeper").
 
 const deploymentAdvice = "in Kubernetes, a Deployment needs 'strategy: Recreate'"
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -52,16 +53,27 @@ func TestOnlyAWriterCountsAsRunningZooKeeper(t *testing.T) {
 	}
 }
 
-func TestSingleServerLeavesARunningZooKeeperAlone(t *testing.T) {
+func TestServerLeavesARunningZooKeeperAlone(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	openZooKeeperLog(t, dir, os.O_WRONLY)
-	zooCfg := writeZooCfg(t, "dataDir="+dir+"\n")
+	for name, servers := range map[string]string{
+		"single": "",
+		"member": "server.1=127.0.0.1:9611:9612\nserver.2=127.0.0.1:9621:9622\nserver.3=127.0.0.1:9631:9632\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			openZooKeeperLog(t, dir, os.O_WRONLY)
+			require.NoError(t, os.WriteFile(filepath.Join(dir, "myid"), []byte("1"), 0o600))
+			zooCfg := writeZooCfg(t, "dataDir="+dir+"\n"+servers)
+			ctx, cancel := context.WithTimeout(t.Context(), 4*exitTimeMax) // a member would wait for the others
+			defer cancel()
 
-	err := Serve(t.Context(), Flags{ZooCfg: zooCfg, ClientAddress: "127.0.0.1:0"}, io.Discard, false)
-	require.ErrorContains(t, err, "ZooKeeper still runs")
-	require.ErrorContains(t, err, "strategy: Recreate")
-	require.NoFileExists(t, filepath.Join(dir, "version-2", files.ClosedLog))
+			err := Serve(ctx, Flags{ZooCfg: zooCfg, ClientAddress: "127.0.0.1:0"}, io.Discard, false)
+			require.ErrorContains(t, err, "ZooKeeper still runs")
+			require.ErrorContains(t, err, "strategy: Recreate")
+			require.NoFileExists(t, filepath.Join(dir, "version-2", files.ClosedLog))
+		})
+	}
 }
 
 func TestLockedDirectoryNamesTheStrategy(t *testing.T) {

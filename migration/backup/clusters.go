@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -44,9 +45,10 @@ var (
 func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
 	cluster := state.firstProof().cluster
 	own := ofCluster(list, cluster)
-	if len(own) > 0 && !state.Confirmed.IsZero() && state.Zxid < own[0].end {
-		return fmt.Errorf("%w: it is at %s, and %s at %s; name another folder. That backup may have writes that the cluster lacks, so see %s",
-			errRolledBack, state.Zxid, own[0].Address, own[0].end, remedy.Procedure)
+	if len(own) > 0 && !state.Confirmed.IsZero() && state.lacks(own[0].end) {
+		return fmt.Errorf("%w: it is at %s, but lacks %s, with which %s ends; name another folder. "+
+			"That backup may have writes that the cluster lacks, so see %s",
+			errRolledBack, state.Zxid, own[0].end, own[0].Address, remedy.Procedure)
 	}
 	history := slices.DeleteFunc(slices.Clone(list), func(backup Kept) bool { return backup.unrelated || backup.cluster == "" })
 	if len(history) == 0 || history[0].cluster == cluster {
@@ -61,6 +63,12 @@ func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
 		return fmt.Errorf("%w; %s is of another one", ErrSeveralClusters, history[0].Address)
 	}
 	return otherCluster(history[0])
+}
+
+// lacks reports whether the state's history is known not to have the record z. A higher zxid is no proof that it has, because
+// rolled-back servers begin a new epoch when they start.
+func (l *Loaded) lacks(z zxid.Zxid) bool {
+	return l.Zxid < z || record.Lacks(l.Spans, []record.Span{{Epoch: z.Epoch(), Last: z.Counter()}})
 }
 
 func otherCluster(newest Kept) error {

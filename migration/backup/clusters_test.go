@@ -121,3 +121,22 @@ func TestClusterThatWasSetBackWithinAnEpochIsRefused(t *testing.T) {
 		}
 	})
 }
+
+// Servers that start from snapshots of their volumes elect a leader, whose first zxid is above that of every backup.
+func TestClusterThatWasSetBackAndHasANewEpochIsRefused(t *testing.T) {
+	inFolders(t, func(t *testing.T, f *Folder, h *history) {
+		mustAdd(t, f, inCluster(h.state(8), 1, 5, h.at(100)))
+		for _, tt := range []struct {
+			writes int
+			epoch  zxid.Epoch
+			want   error
+		}{{7, 5, errRolledBack}, {9, 4, errRolledBack}, {8, 5, nil}, {9, 5, nil}} {
+			state := inCluster(h.state(tt.writes), 1, tt.epoch, h.at(200))
+			state.Zxid = zxid.New(6, 0)
+			state.Spans = record.ExtendSpans(state.Spans, state.Zxid)
+			if err := f.Admit(t.Context(), &state, mustList(t, f)); !errors.Is(err, tt.want) {
+				t.Errorf("with the epochs %v: got %v, want %v", state.Spans, err, tt.want)
+			}
+		}
+	})
+}

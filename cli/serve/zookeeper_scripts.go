@@ -22,6 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -115,7 +116,7 @@ func (s *serverScript) run(ctx context.Context, command string) error {
 		_, err := fmt.Fprintln(s.env.Stdout, "zabkeeper "+console.Version)
 		return err
 	case "start":
-		return s.start()
+		return s.start(ctx)
 	case "stop":
 		return s.stop()
 	case "restart":
@@ -126,7 +127,7 @@ func (s *serverScript) run(ctx context.Context, command string) error {
 		if err := s.stop(); err != nil {
 			return err
 		}
-		return s.start()
+		return s.start(ctx)
 	}
 	return fmt.Errorf("unknown command %q; use start-foreground, start, stop, restart, status or version", command)
 }
@@ -218,8 +219,28 @@ func receiveLaunch(f *Flags) error {
 	return nil
 }
 
-// startupWait is how long 'zkServer.sh start' waits to see whether the server exits at once.
-const startupWait = time.Second
+const (
+	// startupWait is how long 'zkServer.sh start' waits to see whether the server exits at once.
+	startupWait = time.Second
+	// takeoverWait is longer than a server waits for a running ZooKeeper to end, before it gives up.
+	takeoverWait = 10 * time.Second
+)
+
+// waitForFailure returns how long a server may need to fail. A ZooKeeper that systemd runs has no PID file, so only its
+// port shows it.
+func waitForFailure(ctx context.Context, plan *server.Plan) time.Duration {
+	_, zooKeepers, _ := server.HoldsData(plan.Config.Data) // the server reports an error
+	if !zooKeepers {
+		return startupWait
+	}
+	address, _, _ := plan.Reach() // without an address, the dial fails
+	c, err := resolver.DialWithin(ctx, startupWait, address)
+	if err != nil {
+		return startupWait
+	}
+	_ = c.Close()
+	return takeoverWait
+}
 
 // These words precede the results of the commands 'start' and 'stop' on standard output. They are the same as
 // ZooKeeper's, because scripts wait for them.
@@ -228,7 +249,7 @@ const (
 	stopping = "Stopping zookeeper ... "
 )
 
-func (s *serverScript) start() error {
+func (s *serverScript) start(ctx context.Context) error {
 	if err := s.checkDataExists(); err != nil {
 		return err
 	}
@@ -264,6 +285,7 @@ func (s *serverScript) start() error {
 	// Under the name of the link, the child would act as zkServer.sh again.
 	child.Args[0] = "zabkeeper"
 	child.Stdout, child.Stderr, child.SysProcAttr = log, log, detached()
+	wait := waitForFailure(ctx, plan) // before the server itself answers at that port
 	if err := child.Start(); err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
@@ -273,7 +295,7 @@ func (s *serverScript) start() error {
 	case err := <-ended:
 		_, _ = fmt.Fprintln(s.env.Stdout, starting+"FAILED TO START")
 		return console.Exit(console.StatusFailed, fmt.Errorf("the server did not start: %w; see %s", err, name))
-	case <-time.After(startupWait):
+	case <-time.After(wait):
 	}
 	if err := os.WriteFile(file, []byte(strconv.Itoa(child.Process.Pid)), 0o644); err != nil {
 		return console.Exit(console.StatusFailed, err)

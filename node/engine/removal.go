@@ -12,7 +12,8 @@ import (
 )
 
 // The log writer removes the oldest snapshot and its log in two steps. In between, a worker reads the snapshot that stays. That
-// takes seconds for a large tree, and a log that waited for it would cost the server its leadership.
+// takes seconds for a large tree, and a log that waited for it would cost the server its leadership. So the log goes on, by up to one
+// segment. A flood could otherwise take the space of the next snapshot in that time.
 
 // After a failed removal, the next one waits for removalRetryMin, and twice as long after each further failure. In the meantime
 // the disk counts as full.
@@ -27,7 +28,9 @@ type snapshotVerifier struct {
 	removal diskspace.Removal
 	ended   atomic.Bool // the log writer owns the removal again
 
-	segmentWaits bool // the log's next segment needs the space; only the log writer uses this
+	// Only the log writer uses these:
+	loggedBytesMax int64 // what Disk.Logged may reach before the removal has ended
+	segmentWaits   bool  // the log's next segment needs the space
 }
 
 func (v *snapshotVerifier) Step() worker.Next {
@@ -42,6 +45,15 @@ func (v *snapshotVerifier) Step() worker.Next {
 }
 
 func (w *logWriter) removing() bool { return w.verifier != nil }
+
+// outrunsRemoval reports whether the waiting records must wait for the end of the running removal.
+func (w *logWriter) outrunsRemoval() bool {
+	if !w.removing() {
+		return false
+	}
+	_, bytes := sizeOf(w.ops)
+	return w.e.disk.Logged().Bytes+int64(bytes) > w.verifier.loggedBytesMax
+}
 
 // beginRemoval starts a removal, unless one is running. It returns false if nothing can be removed now.
 func (w *logWriter) beginRemoval() bool {
@@ -58,7 +70,11 @@ func (w *logWriter) beginRemoval() bool {
 	if removal == nil {
 		return false
 	}
-	w.verifier = &snapshotVerifier{e: w.e, removal: removal}
+	w.verifier = &snapshotVerifier{
+		e:              w.e,
+		removal:        removal,
+		loggedBytesMax: w.e.disk.Logged().Bytes + w.e.disk.Room().SegmentBytes(),
+	}
 	w.e.host.Start("snapshot verifier", w.verifier)
 	return true
 }

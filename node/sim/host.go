@@ -42,9 +42,8 @@ func (s *server) Start(name string, w worker.Worker) (wake func()) {
 	if name == "snapshot writer" {
 		s.loop.snapshotWriter = t
 	}
-	if us := s.w.params.smallDisks.verifyUs; name == "snapshot verifier" && us > 0 {
-		t.stalledUntil = s.w.sched.now + us
-		s.w.sched.after(us, s.continueSteps)
+	if name == "snapshot verifier" && s.w.params.smallDisks.verifyUs > 0 {
+		s.delayRemoval(t)
 	}
 	t.queue()
 	return t.wake

@@ -274,6 +274,9 @@ func (s *server) healthy() bool {
 // snapshotsKept is how many snapshots a server keeps.
 const snapshotsKept = 2
 
+// segmentBytes is the size of a segment of the log.
+const segmentBytes = 8 << 10
+
 func (s *server) diskOptions() disk.Options {
 	var inc [16]byte
 	inc[0], inc[1] = byte(s.id), s.incarnation+1
@@ -285,7 +288,7 @@ func (s *server) diskOptions() disk.Options {
 		Dir:           "/data",
 		Server:        s.id,
 		Incarnation:   inc,
-		SegmentBytes:  8 << 10,
+		SegmentBytes:  segmentBytes,
 		SnapshotsKept: snapshotsKept,
 		ImageNodes:    s.w.params.imageNodes,
 		HistoryBytes:  s.historyBytes(),

@@ -54,6 +54,23 @@ func (w *World) fillDisk(s *server, r *rand.Rand) {
 	w.sched.after(1_000_000+r.Int64N(6_000_000), func() { s.fs.SetCapacity(1 << 40) })
 }
 
+// delayRemoval stalls the worker that reads the snapshot which stays. The log may go on in the meantime, but a flood must not take
+// the space of the next snapshot.
+func (s *server) delayRemoval(verifier *task) {
+	us := s.w.params.smallDisks.verifyUs
+	before := s.disk.Logged().Bytes
+	verifier.stalledUntil = s.w.sched.now + us
+	s.w.sched.after(us-1, func() {
+		if !s.up || s.run != verifier.run {
+			return
+		}
+		if grown := s.disk.Logged().Bytes - before; grown > segmentBytes {
+			s.w.fail("the log of server %d has grown by %d bytes during a removal, which is more than a segment", s.id, grown)
+		}
+	})
+	s.w.sched.after(us, s.continueSteps)
+}
+
 // noteRemoval is called before a file is removed. If that is a snapshot which the settings would keep, a later one must be
 // good (rule keep-good-snapshots).
 func (s *server) noteRemoval(name string) {

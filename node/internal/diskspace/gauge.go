@@ -111,6 +111,9 @@ func (g *Gauge) IsFilledByOthers(treeBytes int64) bool {
 	return usage.Usage{Bytes: treeBytes, Max: g.Carries()}.NearLimit() && g.Disk().IsFilledByOthers(treeBytes)
 }
 
+// SegmentBytes returns the size of a segment of the log.
+func (g *Gauge) SegmentBytes() int64 { return g.current.Load().segmentBytes }
+
 // SharesDisk reports whether the snapshots and the log are on one disk.
 func (g *Gauge) SharesDisk() bool { return g.current.Load().sharesDisk() }
 

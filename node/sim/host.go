@@ -39,7 +39,10 @@ var workerKinds = []string{eventLoop, connection, "sender", "log writer", "log r
 
 func (s *server) Start(name string, w worker.Worker) (wake func()) {
 	t := &task{s: s, run: s.run, name: name, w: w}
-	if name == "snapshot writer" {
+	switch name {
+	case "log writer":
+		s.logWriter = t
+	case "snapshot writer":
 		s.loop.snapshotWriter = t
 	}
 	if name == "snapshot verifier" && s.w.params.smallDisks.verifyUs > 0 {
@@ -51,6 +54,12 @@ func (s *server) Start(name string, w worker.Worker) (wake func()) {
 
 func (s *server) writesSnapshot() bool {
 	return s.loop.snapshotWriter != nil && !s.loop.snapshotWriter.done
+}
+
+// mayHoldImage reports whether a snapshot may have an image of the tree. On a tight disk, it has one before its writer starts, while
+// it waits for the log writer's next step.
+func (s *server) mayHoldImage() bool {
+	return s.writesSnapshot() || s.w.params.smallDisks.watched && s.logWriter.queued
 }
 
 func (s *server) Now() time.Duration {

@@ -91,7 +91,7 @@ func (s *server) lostLogEnd() bool {
 
 // stopCleanly ends a server as package node does after its workers have ended, and starts it again.
 func (w *World) stopCleanly(s *server, r *rand.Rand) {
-	if s.power.armed || s.failSyncs || s.descriptors > 0 || s.writesSnapshot() {
+	if s.power.armed || s.failSyncs || s.descriptors > 0 || s.mayHoldImage() {
 		w.kill(s, r)
 		return
 	}

@@ -77,6 +77,7 @@ type server struct {
 	engine      *engine.Engine
 	clients     *clients.Service
 	loop        *task
+	logWriter   *task
 	transport   *transport
 	sockets     []*socket
 	inForce     []*zab.Configuration // as of the last commit check

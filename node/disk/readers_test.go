@@ -36,6 +36,22 @@ func TestAScrubLetsGoOfARemovedSnapshot(t *testing.T) {
 	require.NoError(t, model.disk.Damage().Err)
 }
 
+func TestAScrubThatLostItsFileDoesNotBlameANewOneOfThatName(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	name := model.disk.NewestSnapshotFile()
+	content, err := vfs.ReadFile(fsys, name, 1<<20)
+	require.NoError(t, err)
+	check := model.disk.checkOnDisk(model.disk.NewestSnapshot())
+	require.NoError(t, check.begin()) // one step would read all of so small a file
+	require.NoError(t, fsys.Remove(name))
+	require.True(t, model.disk.readers.closeRemoved())
+	require.NoError(t, vfs.WriteFile(fsys, name, content))
+
+	check.step()
+	require.ErrorIs(t, check.err, errSpaceNeeded)
+	require.NoError(t, model.disk.Damage().Err)
+}
+
 func TestATransferKeepsARemovedSnapshotUntilItsSpaceIsNeeded(t *testing.T) {
 	model, fsys := withThreeSnapshots(t)
 	_, file, err := model.disk.OpenSnapshot()

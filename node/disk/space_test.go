@@ -81,6 +81,62 @@ func TestMakeRoomReadsTheRemainingSnapshotAgain(t *testing.T) {
 	model.expectReopens(t, fsys)
 }
 
+// staleCache is a file system whose page cache has a good copy of a file that is damaged on the disk. vfs.Evict does nothing in
+// memory, so a file counts as evicted once it was opened and closed without a read.
+type staleCache struct {
+	*vfs.Memory
+	name string
+}
+
+func (c *staleCache) Open(name string) (vfs.File, error) {
+	f, err := c.Memory.Open(name)
+	if err != nil || name != c.name {
+		return f, err
+	}
+	return &cachedFile{File: f, cache: c}, nil
+}
+
+type cachedFile struct {
+	vfs.File
+	cache   *staleCache
+	wasRead bool
+}
+
+func (f *cachedFile) ReadAt(p []byte, at int64) (int, error) {
+	f.wasRead = true
+	return f.File.ReadAt(p, at)
+}
+
+func (f *cachedFile) Close() error {
+	if f.wasRead {
+		return f.File.Close()
+	}
+	name := f.cache.name
+	f.cache.name = ""
+	return errors.Join(f.cache.Corrupt(name, 600), f.File.Close())
+}
+
+func TestMakeRoomDoesNotTrustThePageCache(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	all := filesOf(t, fsys, snapshotFiles)
+	model.disk.opt.FS = &staleCache{Memory: fsys, name: all[2]}
+	_, err := model.removeAllOutdated()
+	require.Error(t, err)
+	require.Equal(t, all[1:], filesOf(t, fsys, snapshotFiles))
+}
+
+// A snapshot that came back without its log could not replace a damaged later one.
+func TestPowerCutAfterMakeRoomLeavesNoSnapshotWithoutItsLog(t *testing.T) {
+	model, fsys := withThreeSnapshots(t)
+	_, err := model.removeAllOutdated()
+	require.NoError(t, err)
+	require.NoError(t, fsys.SyncDir("/data/log"))
+	for seed := range uint64(16) {
+		after := fsys.Crash(rand.New(rand.NewPCG(seed, 0)))
+		require.Equal(t, []string{model.disk.NewestSnapshotFile()}, filesOf(t, after, snapshotFiles))
+	}
+}
+
 func TestMakeRoomRemovesNothing(t *testing.T) {
 	for name, prepare := range map[string]func(*diskModel, *vfs.Memory){
 		"while damage is known": func(model *diskModel, fsys *vfs.Memory) {

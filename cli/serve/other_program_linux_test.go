@@ -5,10 +5,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/console"
 )
 
 func TestZooKeeperInThePidFileIsAServer(t *testing.T) {
@@ -41,4 +46,36 @@ func TestZombieInThePidFileHasEnded(t *testing.T) {
 	require.NoError(t, unix.Waitid(unix.P_PID, cmd.Process.Pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil))
 	require.Nil(t, runningServer(file))
 	require.NoError(t, cmd.Wait())
+}
+
+func TestStopSaysThatItLacksRights(t *testing.T) {
+	if os.Geteuid() == 0 {
+		const nobody = 65534
+		cmd := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$")
+		cmd.Env = []string{"PROCESS_OF_ROOT=" + strconv.Itoa(os.Getpid())}
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+		output, err := cmd.CombinedOutput()
+		if cmd.Process == nil {
+			t.Skip("cannot become another user:", err)
+		}
+		require.NoError(t, err, string(output))
+		return
+	}
+	file := filepath.Join(t.TempDir(), "pid")
+	t.Setenv("ZOOPIDFILE", file)
+	stop := func() string {
+		var stdout, stderr strings.Builder
+		s := serverScript{env: &cluster.Environment{Streams: console.Streams{Stdout: &stdout, Stderr: &stderr}}}
+		require.NoError(t, s.stop())
+		require.Contains(t, stdout.String(), "no zookeeper to stop")
+		return stderr.String()
+	}
+	require.NotContains(t, stop(), "may still run")
+	pid := os.Getenv("PROCESS_OF_ROOT")
+	require.NoError(t, os.WriteFile(file, []byte(pid), 0o600))
+	if pid != "" {
+		require.Contains(t, stop(), "may still run: cannot signal process "+pid)
+	}
+	require.NoError(t, os.Chmod(file, 0))
+	require.Contains(t, stop(), "may still run: open "+file)
 }

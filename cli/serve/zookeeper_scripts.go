@@ -310,7 +310,10 @@ func (s *serverScript) stop() error {
 	if err != nil {
 		return err
 	}
-	p := runningServer(file)
+	p, err := findServer(file)
+	if errors.Is(err, fs.ErrPermission) { // only a warning, because ZooKeeper's script exits with 0 too
+		_, _ = fmt.Fprintf(s.env.Stderr, "warning: a server may still run: %v; run this command as the server's user\n", err)
+	}
 	if p == nil {
 		_, err := fmt.Fprintf(s.env.Stdout, stopping+"no zookeeper to stop (%s names none)\n", file)
 		return err
@@ -333,19 +336,28 @@ const stopPoll = 50 * time.Millisecond
 // runningServer returns the server whose process ID is in a file. It returns nil if that process has ended, or if
 // another program has reused the ID.
 func runningServer(file string) *os.Process {
-	text, _ := textfile.Read(file) // without the file, no server runs
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	if err != nil || pid <= 0 {
-		return nil
+	p, _ := findServer(file) // a server that is out of reach counts as none
+	return p
+}
+
+// findServer is like runningServer, but also returns the error from reading the file or from reaching the process.
+func findServer(file string) (*os.Process, error) {
+	text, err := textfile.Read(file)
+	if err != nil {
+		return nil, err
 	}
-	if isOtherProgram(pid) || process.IsZombie(pid) {
-		return nil
+	pid, _ := strconv.Atoi(strings.TrimSpace(string(text))) // 0 if it is no number
+	if pid <= 0 || isOtherProgram(pid) || process.IsZombie(pid) {
+		return nil, nil
 	}
 	p, err := os.FindProcess(pid)
-	if err != nil || p.Signal(syscall.Signal(0)) != nil {
-		return nil
+	if err == nil {
+		err = p.Signal(syscall.Signal(0))
 	}
-	return p
+	if err != nil {
+		return nil, fmt.Errorf("cannot signal process %d: %w", pid, err)
+	}
+	return p, nil
 }
 
 // isOtherProgram reports whether a process is known not to be a server.

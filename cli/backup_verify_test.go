@@ -96,6 +96,24 @@ func TestVerifyDescribesADamagedDirectory(t *testing.T) {
 	require.NotContains(t, stdout, `"zxid"`)
 }
 
+// Cron mails whatever a job prints.
+func TestVerifyIsSilentIfItsOutputIsDiscarded(t *testing.T) {
+	backups, data := twoCopies(t)
+	damageLaterWrite(t, data)
+	stderrOf := func(output string, args ...string) string {
+		stdout, err := os.OpenFile(output, os.O_WRONLY|os.O_CREATE, 0o600)
+		require.NoError(t, err)
+		var stderr bytes.Buffer
+		Execute(append([]string{"backup", "verify"}, args...), strings.NewReader(""), stdout, &stderr)
+		require.NoError(t, stdout.Close())
+		return stderr.String()
+	}
+	require.Empty(t, stderrOf(os.DevNull, backups))
+	require.Contains(t, stderrOf(os.DevNull, data), "mark: ")
+	require.Contains(t, stderrOf(os.DevNull, "--contains", backups, backups), ": yes")
+	require.Contains(t, stderrOf(filepath.Join(t.TempDir(), "output"), backups), "mark: ")
+}
+
 func TestRestoreWarnsOfSavedData(t *testing.T) {
 	backups, data := twoCopies(t)
 	target := t.TempDir()

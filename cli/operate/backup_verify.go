@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -32,6 +34,7 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 Standard error names the cluster and the last change of the tree, also for what can be saved
 from a damaged directory. With -o json, these facts are in the object. Elections, restores
 and ephemeral znodes are no changes, so the copy with the highest zxid need not be the newest.
+With >/dev/null, the facts are left out, unless the copy is damaged or you use --contains.
 
 With --contains, the command says whether this copy contains the last change of another one:
 yes, no or unknown. Name the other copy, or the mark that this command has printed for it on
@@ -66,8 +69,21 @@ func (v *verifier) run(ctx context.Context, address string) error {
 	if found.err == nil {
 		_, found.err = fmt.Fprintln(v.env.Stdout, found.text)
 	}
+	if found.err == nil && len(wanted) == 0 && isDiscarded(v.env.Stdout) {
+		return nil // cron would mail the facts after every run
+	}
 	_, _ = fmt.Fprint(v.env.Stderr, v.factsText(found.report, wanted))
 	return console.Failed(found.err)
+}
+
+// isDiscarded reports whether an output is the null device.
+func isDiscarded(output io.Writer) bool {
+	f, isTerminal := console.Terminal(output)
+	if f == nil || isTerminal {
+		return false
+	}
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0 // on Windows, os.SameFile cannot tell NUL from a pipe
 }
 
 // wantedMarks returns the last changes that --contains names.

@@ -32,7 +32,7 @@ var (
 	// ErrSeveralClusters says that a folder has no newest state, because no cluster continues the history of all others.
 	ErrSeveralClusters = errors.New("the folder has the backups of several clusters")
 
-	errRolledBack = errors.New("the cluster is behind its own backups, so its servers' disks were set back")
+	errRolledBack = errors.New("the cluster is behind its own backups, as if its servers' disks were set back")
 )
 
 // Admit checks that a state continues the history of the backups in list. The list must have been read before a quorum
@@ -46,8 +46,10 @@ func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
 	cluster := state.firstProof().cluster
 	own := ofCluster(list, cluster)
 	if len(own) > 0 && !state.Confirmed.IsZero() && state.lacks(own[0].end) {
+		// A backup of a data directory may end with proposals that were never committed. Its files do not show that.
 		return fmt.Errorf("%w: it is at %s, but lacks %s, with which %s ends; name another folder. "+
-			"That backup may have writes that the cluster lacks, so see %s",
+			"If that backup was made with --data, and no disk was set back, just move it out of the folder. "+
+			"Otherwise it may have writes that the cluster lacks, so see %s",
 			errRolledBack, state.Zxid, own[0].end, own[0].Address, remedy.Procedure)
 	}
 	history := slices.DeleteFunc(slices.Clone(list), func(backup Kept) bool { return backup.unrelated || backup.cluster == "" })

@@ -140,3 +140,18 @@ func TestClusterThatWasSetBackAndHasANewEpochIsRefused(t *testing.T) {
 		}
 	})
 }
+
+// A leader that was cut off has logged proposals that the others never commit.
+func TestRefusalNamesTheWayOutForABackupOfADirectory(t *testing.T) {
+	inFolders(t, func(t *testing.T, f *Folder, h *history) {
+		mustAdd(t, f, inCluster(h.state(7), 1, 5, h.at(100)))
+		mustAdd(t, f, inCluster(h.state(8), 1, 5, time.Time{}))
+		state := inCluster(h.state(7), 1, 5, h.at(200))
+		state.Zxid = zxid.New(6, 0)
+		state.Spans = record.ExtendSpans(state.Spans, state.Zxid)
+		list := mustList(t, f)
+		require.ErrorContains(t, f.Admit(t.Context(), &state, list), "made with --data")
+		require.NoError(t, f.Remove(t.Context(), list[0]))
+		require.NoError(t, f.Admit(t.Context(), &state, mustList(t, f)))
+	})
+}

@@ -114,6 +114,14 @@ func TestVerifyIsSilentIfItsOutputIsDiscarded(t *testing.T) {
 	require.Contains(t, stderrOf(filepath.Join(t.TempDir(), "output"), backups), "mark: ")
 }
 
+// Scripts run it with '2>&1 | tail -1'.
+func TestVerifyEndsWithItsResult(t *testing.T) {
+	backups, _ := twoCopies(t)
+	var output bytes.Buffer
+	require.Zero(t, Execute([]string{"backup", "verify", backups}, strings.NewReader(""), &output, &output))
+	require.Regexp(t, `\nmark: \S+\nOK: .*\n$`, output.String())
+}
+
 func TestRestoreWarnsOfSavedData(t *testing.T) {
 	backups, data := twoCopies(t)
 	target := t.TempDir()

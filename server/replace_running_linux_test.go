@@ -53,14 +53,13 @@ func TestOnlyAWriterCountsAsRunningZooKeeper(t *testing.T) {
 	}
 }
 
+// The cases cannot run in parallel, because Serve sets up the logging of the whole process.
 func TestServerLeavesARunningZooKeeperAlone(t *testing.T) {
-	t.Parallel()
 	for name, servers := range map[string]string{
 		"single": "",
 		"member": "server.1=127.0.0.1:9611:9612\nserver.2=127.0.0.1:9621:9622\nserver.3=127.0.0.1:9631:9632\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			dir := t.TempDir()
 			openZooKeeperLog(t, dir, os.O_WRONLY)
 			require.NoError(t, os.WriteFile(filepath.Join(dir, "myid"), []byte("1"), 0o600))

@@ -175,7 +175,9 @@ func compareReaders(t *testing.T, h *history, dir string, clean bool) (starts bo
 		return false
 	}
 	require.NoError(t, salvageErr)
-	if same := (&disk.Loss{Saved: loss.Saved, Last: loss.Last, Open: loss.Open}); salvaged.Zxid != saved || same.Lost("") != lost || len(loss.Damage) == 0 {
+	same := loss.found // with its doubts, which the exported fields cannot express
+	same.Saved, same.Last, same.Open = loss.Saved, loss.Last, loss.Open
+	if salvaged.Zxid != saved || same.Lost("") != lost || len(loss.Damage) == 0 {
 		t.Errorf("the start says %q, but salvage says:\n%s", startErr, loss)
 	}
 	if salvaged.Tree.Digest() != h.state(int(saved.Counter())+1).Tree.Digest() || loss.Last != last && (clean || !loss.Open) {

@@ -221,8 +221,10 @@ func TestUpgradeOfPackages(t *testing.T) {
 			}
 			processes.Must(t, "cp", old, filepath.Join(r.session.root, "opt"))
 			must("mv bin/packages bin/todays && mkdir bin/packages && mv /opt/" + filepath.Base(old) + " bin/packages")
+			must("clone=$PWD")
 			r.read(section(t, page, "Install it"))
 			r.read(section(t, page, "The first backup"))
+			must(`cd "$clone"`) // some tutorials move to a folder of the cluster
 			must(workThroughUpgrade)
 			r.read(section(t, byHand, "The first upgrade"))
 			must(afterUpgrade)

@@ -66,11 +66,11 @@ func (v *verifier) run(ctx context.Context, address string) error {
 		}
 		return console.Failed(errors.Join(found.err, v.output.Write(v.env.Stdout, values)))
 	}
-	if found.err == nil && len(wanted) == 0 && isDiscarded(v.env.Stdout) {
-		return nil // cron would mail the facts after every run
+	isQuiet := found.err == nil && len(wanted) == 0 && isDiscarded(v.env.Stdout) // cron would mail the facts after every run
+	if !isQuiet {
+		_, _ = fmt.Fprint(v.env.Stderr, v.factsText(found.report, wanted))
 	}
 	// The result comes last, because scripts take the last line of both outputs, or stop reading at "OK".
-	_, _ = fmt.Fprint(v.env.Stderr, v.factsText(found.report, wanted))
 	if found.err == nil {
 		_, found.err = fmt.Fprintln(v.env.Stdout, found.text)
 	}

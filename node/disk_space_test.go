@@ -40,6 +40,14 @@ func leakUntilRefused(t *testing.T, session *client.Client, prefix string) error
 	return nil
 }
 
+// awaitDiskLimit waits for the heartbeats from which each server learns the limit. A fast leak could end before them.
+func (c *cluster) awaitDiskLimit(t *testing.T) {
+	t.Helper()
+	for _, n := range c.nodes {
+		require.Eventually(t, func() bool { return n.state.DiskLimit().Fill(1<<20) > 0 }, time.Minute, time.Millisecond)
+	}
+}
+
 func awaitAnswer(t *testing.T, n *Node, word, want string) {
 	t.Helper()
 	require.Eventually(t, func() bool { return strings.Contains(n.word(word), want) }, time.Minute, 20*time.Millisecond, "%s lacks %q", word, want)
@@ -51,6 +59,7 @@ func TestAFollowerTellsARefusalForTheDisksFromOneForMemory(t *testing.T) {
 	free.Store(1 << 20)
 	c := newCluster(t, 3, onDisksWith(&free), func(o *Options) { o.SegmentBytes = 4 << 20 })
 	c.awaitServing()
+	c.awaitDiskLimit(t)
 	follower := c.nodes[c.follower()]
 	session := c.dialServer(c.follower())
 	require.ErrorIs(t, leakUntilRefused(t, session, "/leak"), client.ErrQuotaExceeded)
@@ -73,6 +82,7 @@ func TestOtherFilesAreBlamedForALowLimit(t *testing.T) {
 	free.Store(1 << 20) // of a terabyte
 	c := newCluster(t, 1, onDisksWith(&free), func(o *Options) { o.SegmentBytes = 4 << 20 })
 	c.awaitServing()
+	c.awaitDiskLimit(t)
 	require.ErrorIs(t, leakUntilRefused(t, c.dialServer(0), "/leak"), client.ErrQuotaExceeded)
 	awaitAnswer(t, c.nodes[0], "self", `"code":"disk_limit","evidence":"other files take`)
 	require.NotContains(t, c.nodes[0].word("srvr"), "zabkeeper top")

@@ -321,7 +321,7 @@ func TestNoImportRunsUpward(t *testing.T) {
 		}
 		for _, spec := range s.file.Imports {
 			own, isOwn := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), module)
-			// The list of words is below wire, but would be frozen if wire exported it.
+			// The list of words is below wire, but would be promised if wire exported it.
 			if isOwn && slices.Index(layers, top(own)) > layer && own != "internal/protocol/fourletter" {
 				t.Errorf("%s imports %s, which is above it", s.name, own)
 			}

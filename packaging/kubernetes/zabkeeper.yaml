@@ -178,7 +178,7 @@ spec:
                     app.kubernetes.io/instance: zabkeeper
       containers:
         - name: zabkeeper
-          image: "zabkeeper:0.16.0"
+          image: "zabkeeper:0.17.0"
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/zabkeeper]
           securityContext:

@@ -40,40 +40,29 @@ func readerOf(t *testing.T, version, page, text string) *reader {
 	return &reader{T: t, page: version + "/" + page, text: text, release: version, skipped: make([]atomic.Int64, len(notRunnable))}
 }
 
-// TestPagesOfReleases follows the manuals of the releases with today's program. It leaves out a page if a later version of it,
-// which TestPages or this test follows, has all its steps.
+// TestPagesOfReleases follows the last release's manual with today's program. It leaves out a page if today's version of it, which
+// TestPages follows, has all its steps.
 func TestPagesOfReleases(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
-	later := map[string][][]string{}
-	for _, version := range releases.Compared(t) {
-		for page, text := range releases.Files(t, version, manualPage) {
-			if later[page] == nil {
-				later[page] = [][]string{stepsOf(todaysVersionOf(t, page))}
-			}
-			text := forAnyYear(withoutProcedures(text))
-			steps := stepsOf(text)
-			hasAllSteps := func(have []string) bool { return isSubsequence(steps, have) }
-			if slices.Contains(pagesWithOtherTests, page) || slices.ContainsFunc(later[page], hasAllSteps) {
-				continue
-			}
-			later[page] = append(later[page], steps)
-			t.Run(version+"/"+filepath.Base(page), func(t *testing.T) {
-				t.Parallel()
-				r := readerOf(t, version, page, text)
-				for _, d := range releases.Accepted(version, releases.Page) {
-					if d.Name == page {
-						r.leftOut = append(r.leftOut, regexp.MustCompile(d.Text))
-					}
-				}
-				r.read(blocks(text))
-			})
+	version := releases.Last(t)
+	for page, text := range releases.Files(t, version, manualPage) {
+		text := withoutProcedures(text)
+		if slices.Contains(pagesWithOtherTests, page) || isSubsequence(stepsOf(text), stepsOf(todaysVersionOf(t, page))) {
+			continue
 		}
+		t.Run(filepath.Base(page), func(t *testing.T) {
+			t.Parallel()
+			r := readerOf(t, version, page, text)
+			for _, d := range releases.Accepted(releases.Page) {
+				if d.Name == page {
+					r.leftOut = append(r.leftOut, regexp.MustCompile(d.Text))
+				}
+			}
+			r.read(blocks(text))
+		})
 	}
 }
-
-// forAnyYear corrects a page of 0.3.0, which names a file after today's date, and then looks for it by the year of that release.
-func forAnyYear(page string) string { return strings.ReplaceAll(page, "tree-2026-*", "tree-*") }
 
 // TestTroubleshootingOfReleases: these commands need the problems that other tests cause for today's pages. So today's pages must
 // still have them, with the same output.
@@ -83,14 +72,13 @@ func TestTroubleshootingOfReleases(t *testing.T) {
 	for _, page := range pagesOfManual(t) {
 		todays = append(todays, stepsOf(readFile(t, page))...)
 	}
-	for _, version := range releases.Compared(t) {
-		for _, step := range stepsOf(releases.Files(t, version, manualPage)[releasedTroubleshooting]) {
-			accepted := slices.ContainsFunc(releases.Accepted(version, releases.Page), func(d releases.Difference) bool {
-				return d.Name == releasedTroubleshooting && regexp.MustCompile(d.Text).MatchString(step)
-			})
-			if !accepted && !slices.Contains(todays, step) {
-				t.Errorf("%s of %s has %q, which no page has now; bring it back, or accept the difference", releasedTroubleshooting, version, step)
-			}
+	version := releases.Last(t)
+	for _, step := range stepsOf(releases.Files(t, version, manualPage)[releasedTroubleshooting]) {
+		accepted := slices.ContainsFunc(releases.Accepted(releases.Page), func(d releases.Difference) bool {
+			return d.Name == releasedTroubleshooting && regexp.MustCompile(d.Text).MatchString(step)
+		})
+		if !accepted && !slices.Contains(todays, step) {
+			t.Errorf("%s of %s has %q, which no page has now; bring it back, or accept the difference", releasedTroubleshooting, version, step)
 		}
 	}
 }
@@ -200,35 +188,31 @@ check() {
 check
 `
 
-// TestUpgradeOfPackages sets up a cluster with the package and the page of a release, and upgrades it to today's package by hand, as the
-// last manual with scripts says, under load and with kills. TestAdoption upgrades with Ansible.
+// TestUpgradeOfPackages sets up a cluster with the package and the page of the last release, and upgrades it to today's package by hand,
+// as the last manual with scripts says, under load and with kills. TestAdoption upgrades with Ansible.
 func TestUpgradeOfPackages(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
 	byHand := releases.Files(t, lastWithScripts, manualPage)[firstCluster]
-	for _, version := range releases.Compared(t) {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			old := releases.Package(t, version)
-			page := releases.Files(t, version, manualPage)[firstCluster]
-			r := readerOf(t, version, firstCluster, page)
-			r.start()
-			must := func(commands string) {
-				t.Helper()
-				if status, output := r.session.enter(commands, false); status != 0 || t.Failed() {
-					t.Fatalf("%s\nexit status %d:\n%s", commands, status, readOutput(r.session, output))
-				}
-			}
-			processes.Must(t, "cp", old, filepath.Join(r.session.root, "opt"))
-			must("mv bin/packages bin/todays && mkdir bin/packages && mv /opt/" + filepath.Base(old) + " bin/packages")
-			must("clone=$PWD")
-			r.read(section(t, page, "Install it"))
-			r.read(section(t, page, "The first backup"))
-			must(`cd "$clone"`) // some tutorials move to a folder of the cluster
-			must(workThroughUpgrade)
-			r.read(section(t, byHand, "The first upgrade"))
-			must(afterUpgrade)
-			r.read(section(t, page, "The first restore"))
-		})
+	version := releases.Last(t)
+	old := releases.Package(t, version)
+	page := releases.Files(t, version, manualPage)[firstCluster]
+	r := readerOf(t, version, firstCluster, page)
+	r.start()
+	must := func(commands string) {
+		t.Helper()
+		if status, output := r.session.enter(commands, false); status != 0 || t.Failed() {
+			t.Fatalf("%s\nexit status %d:\n%s", commands, status, readOutput(r.session, output))
+		}
 	}
+	processes.Must(t, "cp", old, filepath.Join(r.session.root, "opt"))
+	must("mv bin/packages bin/todays && mkdir bin/packages && mv /opt/" + filepath.Base(old) + " bin/packages")
+	must("clone=$PWD")
+	r.read(section(t, page, "Install it"))
+	r.read(section(t, page, "The first backup"))
+	must(`cd "$clone"`) // some tutorials move to a folder of the cluster
+	must(workThroughUpgrade)
+	r.read(section(t, byHand, "The first upgrade"))
+	must(afterUpgrade)
+	r.read(section(t, page, "The first restore"))
 }

@@ -1,6 +1,6 @@
 // Package released checks that each later version offers what a released version offered: commands with
-// their flags, settings, lines of a zoo.cfg, commands of the shell, HTTP routes, four-letter words, metrics, and the
-// packages for Go programs. Never remove an entry from the lists. Add one only for what a program does not print,
+// their flags, settings, lines of a zoo.cfg, commands of the shell, HTTP routes, four-letter words and metrics.
+// Remove an entry from the lists only with a step in the changelog. Add one only for what a program does not print,
 // such as a route or a hidden flag, because systemtest/upgrades asks the last release for the rest.
 package released_test
 

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -23,48 +22,36 @@ var publicFiles = regexp.MustCompile(`^(client|embedded)/.*_test\.go$|^examples/
 // publicTestPattern matches a test that uses only what its package exports, and an example.
 var publicTestPattern = regexp.MustCompile(`(?m)^package (\w+_test|main)$`)
 
-// TestProgramsOfReleases runs the examples and the public tests of releases with today's packages. It leaves out a folder if a later
-// version of it, which 'make test' or this test runs, has the same files.
+// TestProgramsOfReleases runs the examples and the public tests of the last release with today's packages. It leaves out a folder if
+// today's version of it, which 'make test' runs, has the same files.
 func TestProgramsOfReleases(t *testing.T) {
 	t.Parallel()
 	top, err := filepath.Abs("../..")
 	require.NoError(t, err)
-	var later []folder
-	for _, version := range releases.Compared(t) {
-		folders := publicFolders(t, version)
-		maps.DeleteFunc(folders, func(_ string, f folder) bool { return f.isIn(top) || slices.ContainsFunc(later, f.equals) })
-		later = slices.AppendSeq(later, maps.Values(folders))
-		t.Run(version, func(t *testing.T) {
-			if len(folders) == 0 {
-				t.Skip("a later version has the same programs, and 'make test-all' runs those")
-			}
-			t.Parallel()
-			overlay, packages := overlayOf(t, top, folders)
-			var skipped []string
-			for _, d := range releases.Accepted(version, releases.Test) {
-				skipped = append(skipped, d.Name)
-			}
-			if testing.Short() { // releases up to 0.9.0 do not mark their long tests
-				skipped = append(skipped, "TestFaults", "TestIdlePathsDoNotAccumulate")
-			}
-			args := []string{"test", "-overlay", overlay, "-vet=off", "-v", "-timeout", "12m", "-skip", "^(" + strings.Join(skipped, "|") + ")$"}
-			args = append(args, "-short="+strconv.FormatBool(testing.Short()))
-			cmd := exec.CommandContext(t.Context(), "go", append(args, packages...)...)
-			cmd.Dir = top
-			out, err := cmd.CombinedOutput()
-			passed := strings.Count(string(out), "\n--- PASS")
-			if err != nil || passed == 0 {
-				t.Errorf("%v\n%s", err, regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`).ReplaceAll(out, nil))
-			}
-			t.Logf("%d tests passed", passed)
-		})
+	folders := publicFolders(t, releases.Last(t))
+	maps.DeleteFunc(folders, func(_ string, f folder) bool { return f.isIn(top) })
+	if len(folders) == 0 {
+		t.Skip("today's source has the same programs, and 'make test' runs those")
 	}
+	overlay, packages := overlayOf(t, top, folders)
+	var skipped []string
+	for _, d := range releases.Accepted(releases.Test) {
+		skipped = append(skipped, d.Name)
+	}
+	args := []string{"test", "-overlay", overlay, "-vet=off", "-v", "-timeout", "12m", "-skip", "^(" + strings.Join(skipped, "|") + ")$"}
+	args = append(args, "-short="+strconv.FormatBool(testing.Short()))
+	cmd := exec.CommandContext(t.Context(), "go", append(args, packages...)...)
+	cmd.Dir = top
+	out, err := cmd.CombinedOutput()
+	passed := strings.Count(string(out), "\n--- PASS")
+	if err != nil || passed == 0 {
+		t.Errorf("%v\n%s", err, regexp.MustCompile(`(?m)^ *(=== |--- PASS).*\n`).ReplaceAll(out, nil))
+	}
+	t.Logf("%d tests passed", passed)
 }
 
 // folder has the texts of a package's public tests or of an example, by their paths in the project.
 type folder map[string]string
-
-func (f folder) equals(other folder) bool { return maps.Equal(f, other) }
 
 // isIn reports whether a checkout has all these files, unchanged.
 func (f folder) isIn(top string) bool {

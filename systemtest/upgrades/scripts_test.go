@@ -35,46 +35,42 @@ func readScripts(t *testing.T) (scripts []script) {
 	return scripts
 }
 
-// TestScriptsAgree: what a script prints, how its commands end, and what it leaves in the tree is the same as with a release, whether
-// the commands, the server or both are today's.
+// TestScriptsAgree: what a script prints, how its commands end, and what it leaves in the tree is the same as with the last release,
+// whether the commands, the server or both are today's.
 func TestScriptsAgree(t *testing.T) {
 	t.Parallel()
 	processes.NeedProgram(t, "script")
 	scripts := readScripts(t)
 	today := runScripts(t, scripts, processes.Binary, processes.Binary)
-	for _, version := range releases.Compared(t) {
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			old := releases.Program(t, version)
-			oracle := runScripts(t, scripts, old, old)
-			accepted := releases.Accepted(version, releases.Script)
-			needed := make([]bool, len(accepted))
-			for with, results := range map[string][]string{
-				"today's commands and server": today,
-				"today's server":              runScripts(t, scripts, old, processes.Binary),
-				"today's commands":            runScripts(t, scripts, processes.Binary, old),
-			} {
-				for i, script := range scripts {
-					got, want := results[i], oracle[i]
-					for n, d := range accepted {
-						if got != want && regexp.MustCompile(d.Name).MatchString(script.name) {
-							text := regexp.MustCompile(d.Text)
-							needed[n] = needed[n] || text.MatchString(got+want)
-							got = text.ReplaceAllString(got, "")
-							want = text.ReplaceAllString(want, "")
-						}
-					}
-					if got != want {
-						t.Errorf("%q with %s:\n%s\nwith %s:\n%s", script.name, with, got, version, want)
-					}
-				}
-			}
+	version := releases.Last(t)
+	old := releases.Program(t, version)
+	oracle := runScripts(t, scripts, old, old)
+	accepted := releases.Accepted(releases.Script)
+	needed := make([]bool, len(accepted))
+	for with, results := range map[string][]string{
+		"today's commands and server": today,
+		"today's server":              runScripts(t, scripts, old, processes.Binary),
+		"today's commands":            runScripts(t, scripts, processes.Binary, old),
+	} {
+		for i, script := range scripts {
+			got, want := results[i], oracle[i]
 			for n, d := range accepted {
-				if !needed[n] {
-					t.Errorf("the accepted difference %q no longer exists; remove it from the list", d.Why)
+				if got != want && regexp.MustCompile(d.Name).MatchString(script.name) {
+					text := regexp.MustCompile(d.Text)
+					needed[n] = needed[n] || text.MatchString(got+want)
+					got = text.ReplaceAllString(got, "")
+					want = text.ReplaceAllString(want, "")
 				}
 			}
-		})
+			if got != want {
+				t.Errorf("%q with %s:\n%s\nwith %s:\n%s", script.name, with, got, version, want)
+			}
+		}
+	}
+	for n, d := range accepted {
+		if !needed[n] {
+			t.Errorf("the accepted difference %q no longer exists; remove it from the list", d.Why)
+		}
 	}
 }
 

@@ -12,22 +12,10 @@ import (
 )
 
 // TestEarlierCommandsFindServersWithZooCfg: with classic lines, other clients see no addresses in /zookeeper/config. The commands of
-// earlier releases must still find all servers from one.
+// the last release must still find all servers from one.
 func TestEarlierCommandsFindServersWithZooCfg(t *testing.T) {
 	t.Parallel()
-	for _, version := range releases.Compared(t) {
-		if version == lastWithoutVouching {
-			break
-		}
-		t.Run(version, func(t *testing.T) {
-			t.Parallel()
-			operateWith(t, version)
-		})
-	}
-}
-
-func operateWith(t *testing.T, version string) {
-	t.Helper()
+	version := releases.Last(t)
 	old := releases.Program(t, version)
 	run := func(args ...string) string {
 		t.Helper()

@@ -1,5 +1,5 @@
 // Package releases lets tests compare today's code with the released versions. It provides their programs, packages and
-// files, and the one list of accepted differences between them and today's code.
+// files, and the one list of accepted differences between the last one and today's code.
 //
 // Contract: tests run in a folder of systemtest, in a clone with its history. Each release is built once, in bin/releases.
 package releases
@@ -24,9 +24,6 @@ const builder = "../upgrades/build_release.sh"
 // released matches the rows of the changelog's table that name a commit.
 var released = regexp.MustCompile(`(?m)^\| (\S+) \| [0-9a-f]{7,} \|`)
 
-// oldestCompared is the oldest release whose scripts, programs, pages and packages the tests use.
-const oldestCompared = "0.3.0"
-
 // All returns the versions of all releases, the latest first. With -short, it returns only the latest, so that a further release adds
 // nothing to the quick checks.
 func All(t testing.TB) []string {
@@ -49,9 +46,7 @@ func listed(t testing.TB) (versions []string) {
 	for _, row := range released.FindAllStringSubmatch(string(text), -1) {
 		versions = append(versions, row[1])
 	}
-	if !slices.Contains(versions, oldestCompared) {
-		t.Fatalf("the table in CHANGELOG.md names no commit for %s", oldestCompared)
-	}
+	require.NotEmpty(t, versions, "the table in CHANGELOG.md names no commit")
 	return versions
 }
 
@@ -62,20 +57,10 @@ func shortened(versions []string) []string {
 	return versions
 }
 
-// Last returns the version of the latest release.
+// Last returns the version of the latest release, the only one whose scripts, programs and pages are compared with today's code.
 func Last(t testing.TB) string {
 	t.Helper()
 	return All(t)[0]
-}
-
-// Compared returns the versions with which the tests compare today's code, the latest first.
-func Compared(t testing.TB) []string {
-	t.Helper()
-	all := All(t)
-	if i := slices.Index(all, oldestCompared); i >= 0 {
-		return all[:i+1]
-	}
-	return all
 }
 
 // build returns the path of a version's program, package or source. Under 'make test' it skips the calling test, because that

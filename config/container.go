@@ -29,10 +29,6 @@ type Container struct {
 	// container. The server then creates its new log in Data.
 	LogWithData bool
 
-	// AdminCommandsOnly is set if the admin server is on only by the image's default. It then serves no web page,
-	// because the page would expose the tree.
-	AdminCommandsOnly bool
-
 	origins []string // the variable that each line of Text comes from
 }
 

@@ -16,7 +16,7 @@ import (
 
 // Commands returns a handler for ZooKeeper's admin commands below a path.
 func (n *Node) Commands(path string, trees monitor.Trees) http.Handler {
-	return n.monitor.CommandsFrom(path, trees, func(r *http.Request) auth.Connection { return n.overHTTP(r, false) })
+	return n.monitor.CommandsFrom(path, trees, n.overHTTP)
 }
 
 // Handler returns the handler for metrics and health checks, for a caller that serves them on a port of its own.

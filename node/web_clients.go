@@ -17,10 +17,9 @@ type WebClient struct {
 }
 
 // AdmitWebClient returns the sender of a request if a client port would have accepted its connection. Otherwise it logs
-// the refusal, and returns it as an auth.RefusalError. If the argument 'confined' is true, the request is admitted only
-// if it arrived on loopback or at an address on which a client port listens.
-func (n *Node) AdmitWebClient(r *http.Request, confined bool) (*WebClient, error) {
-	w := &WebClient{n: n, from: n.overHTTP(r, confined), remote: r.RemoteAddr}
+// the refusal, and returns it as an auth.RefusalError.
+func (n *Node) AdmitWebClient(r *http.Request) (*WebClient, error) {
+	w := &WebClient{n: n, from: n.overHTTP(r), remote: r.RemoteAddr}
 	// Do not grant rights according to which local program has sent the request, because all requests from an address
 	// share one session.
 	w.from.Program = nil
@@ -49,7 +48,7 @@ func (w *WebClient) Connect() (net.Conn, error) {
 }
 
 // overHTTP describes the sender of a request.
-func (n *Node) overHTTP(r *http.Request, confined bool) auth.Connection {
+func (n *Node) overHTTP(r *http.Request) auth.Connection {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	theirs, _ := netip.ParseAddrPort(r.RemoteAddr) // after an error, the zero address matches no operator
 	theirs, ours := unmapped(theirs), addressOf(local)
@@ -74,7 +73,7 @@ func (n *Node) overHTTP(r *http.Request, confined bool) auth.Connection {
 	case len(from.Ports) > 0:
 	case ours.Addr().IsLoopback():
 		from.Ports = all
-	case !confined:
+	default:
 		from.Ports = all[len(all)-1:] // the strictest
 	}
 	return from

@@ -18,23 +18,34 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/page"
 )
 
+// servesPage reports whether the admin port has the web page. ZooKeeper's admin port shows no data, so firewalls often
+// leave it open. A zoo.cfg therefore enables only the commands.
+func (p *Plan) servesPage() bool { return p.ZooCfg == "" || p.Admin != "" }
+
+// keepAdminHTTPS applies --admin to the HTTPS port of a zoo.cfg if both have the same number, so that asking for the web
+// page does not undo admin.forceHttps. Call it after Flags.override. allowsPlain is what the zoo.cfg says.
+func (p *Plan) keepAdminHTTPS(allowsPlain bool) {
+	c := p.Config
+	_, asked, _ := net.SplitHostPort(p.Admin)
+	if _, secure, err := net.SplitHostPort(c.AdminTLS.Address); err != nil || asked != secure {
+		return
+	}
+	c.AdminTLS.Address = p.Admin
+	if !allowsPlain {
+		c.Admin.Address = ""
+	}
+}
+
 // serveAdmin serves the web page and the admin commands until the server stops, if the settings enable them.
-//
-// An operator who enables the admin port in a zoo.cfg has asked only for the commands. In that case, the page shows the
-// tree only at addresses where the server also listens for clients.
 func (p *Plan) serveAdmin(port *httpPort, n *node.Node) error {
 	c := p.Config
-	confined := p.ZooCfg != "" && p.Admin == ""
-	admit := func(confined bool) func(*http.Request) (page.Browser, error) {
-		return func(r *http.Request) (page.Browser, error) { return n.AdmitWebClient(r, confined) }
-	}
 	others, err := clientDialer(c)
 	// Only warn: the server itself works without this dialer, so the error must not keep it from starting.
 	if err != nil {
 		port.log.Warn().Err(err).Msg("the web page cannot use TLS to ask the other servers; check the files in [tls]")
 	}
 	site := page.New(page.Options{
-		Admit:    admit(confined),
+		Admit:    func(r *http.Request) (page.Browser, error) { return n.AdmitWebClient(r) },
 		Status:   n.DialInternal,
 		Others:   others,
 		Commands: c.Admin.Commands,
@@ -42,15 +53,20 @@ func (p *Plan) serveAdmin(port *httpPort, n *node.Node) error {
 	})
 	mux := http.NewServeMux()
 	served := "serving admin commands"
-	if p.Container == nil || !p.Container.AdminCommandsOnly {
+	if p.servesPage() {
 		mux.Handle("/", site)
 		served = "serving the web page and admin commands"
+	} else {
+		mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "this port has only the admin commands, at "+c.Admin.Commands+"; for the web page, start the server "+
+				"with --admin HOST:PORT, or a container with ZABKEEPER_ADMIN=HOST:PORT", http.StatusNotFound)
+		})
 	}
 	commands := n.Commands(c.Admin.Commands, adminTrees(c, n))
 	mux.Handle(c.Admin.Commands, commands)
 	mux.Handle(c.Admin.Commands+"/", commands)
 	for _, name := range monitor.ListingZnodes {
-		mux.Handle(path.Join(c.Admin.Commands, name), site.Guard(admit(false), len(c.EnforceAuth) > 0, commands))
+		mux.Handle(path.Join(c.Admin.Commands, name), site.Guard(len(c.EnforceAuth) > 0, commands))
 	}
 	go func() {
 		<-n.Done()

@@ -10,7 +10,6 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
-	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -52,7 +51,7 @@ func TestAddressOfTheWebPage(t *testing.T) {
 	}
 }
 
-// TestAdminCommandsOnly: the web page shows the tree, so an image must not open it unasked.
+// TestAdminCommandsOnly: the web page shows the tree, so ZooKeeper's settings must not open it.
 func TestAdminCommandsOnly(t *testing.T) {
 	n, err := node.Open(node.Options{
 		ID:            1,
@@ -64,16 +63,36 @@ func TestAdminCommandsOnly(t *testing.T) {
 	})
 	require.NoError(t, err)
 	defer n.Close()
-	for commandsOnly, page := range map[bool]int{true: http.StatusNotFound, false: http.StatusOK} {
-		p, err := Resolve(Flags{Data: t.TempDir()})
-		require.NoError(t, err)
-		p.Container = &config.Container{AdminCommandsOnly: commandsOnly}
+	for admin, page := range map[string]int{"": http.StatusNotFound, ":8080": http.StatusOK} {
+		p := resolveWithAdmin(t, "", admin)
 		port := &httpPort{}
 		require.NoError(t, p.serveAdmin(port, n))
-		for path, want := range map[string]int{"/": page, "/commands/ruok": http.StatusOK} {
+		for path, want := range map[string]int{"/": page, "/api/subtree?path=/": page, "/commands/ruok": http.StatusOK} {
 			w := httptest.NewRecorder()
 			(*port.handler.Load()).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
-			require.Equal(t, want, w.Code, "%s with AdminCommandsOnly = %t", path, commandsOnly)
+			require.Equal(t, want, w.Code, "%s with --admin %q", path, admin)
 		}
+	}
+}
+
+func resolveWithAdmin(t *testing.T, lines, admin string) *Plan {
+	t.Helper()
+	dir := t.TempDir()
+	zoocfg := filepath.Join(dir, "zoo.cfg")
+	require.NoError(t, os.WriteFile(zoocfg, []byte("dataDir="+filepath.ToSlash(dir)+"\nclientPort=2181\nadmin.enableServer=true\n"+lines), 0o600))
+	p, err := Resolve(Flags{ZooCfg: zoocfg, Admin: admin})
+	require.NoError(t, err)
+	return p
+}
+
+func TestAskingForThePageKeepsHTTPS(t *testing.T) {
+	const keys = "ssl.quorum.keyStore.location=zoo.cfg\n" // Resolve needs only a file that exists
+	for _, c := range []struct{ line, admin, plain, secure string }{
+		{"admin.forceHttps=true", "0.0.0.0:8080", "", "0.0.0.0:8080"},
+		{"admin.portUnification=true", "0.0.0.0:8080", "0.0.0.0:8080", "0.0.0.0:8080"},
+		{"admin.forceHttps=true", "localhost:8081", "localhost:8081", ":8080"},
+	} {
+		got := resolveWithAdmin(t, keys+c.line+"\n", c.admin).Config
+		require.Equal(t, [2]string{c.plain, c.secure}, [2]string{got.Admin.Address, got.AdminTLS.Address}, c)
 	}
 }

@@ -19,7 +19,7 @@ func (p *Plan) greet(out io.Writer, log zerolog.Logger) zerolog.Logger {
 	text := fmt.Sprintf("zabkeeper %s, server %d\n", p.Version, serverzero.Shown(c.ID, p.Table.HasZero()))
 	text += fmt.Sprintf("  clients   %s\n", p.clientAddress())
 	text += fmt.Sprintf("  data      %s\n", c.Data)
-	if c.Admin.Address != "" {
+	if c.Admin.Address != "" && p.servesPage() {
 		text += fmt.Sprintf("  web page  %s\n", c.Admin.Address)
 	}
 	_, _ = io.WriteString(out, text) // the log's queue accepts everything

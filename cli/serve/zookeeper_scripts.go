@@ -280,6 +280,9 @@ func (s *serverScript) start(ctx context.Context) error {
 		return console.Exit(console.StatusFailed, err)
 	}
 	child := exec.Command(program, "serve", "--zoocfg", s.zoocfg)
+	if plan.Admin != "" {
+		child.Args = append(child.Args, "--admin", plan.Admin)
+	}
 	launch, _ := json.Marshal(s.launch) // cannot fail, because it has only strings and booleans
 	child.Env = append(os.Environ(), launchVariable+"="+string(launch))
 	// Under the name of the link, the child would act as zkServer.sh again.

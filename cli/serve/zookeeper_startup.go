@@ -31,8 +31,13 @@ func (s startup) warn(format string, args ...any) startup {
 	return s
 }
 
+// adminVariable stands for --admin where ZooKeeper's command line has no room for a flag: in containers, and with zkServer.sh.
+const adminVariable = "ZABKEEPER_ADMIN"
+
 // flags returns the flags of 'serve --zoocfg'.
-func (s startup) flags() Flags { return Flags{ZooCfg: s.zoocfg, Launch: s.launch, OneByOne: true} }
+func (s startup) flags() Flags {
+	return Flags{ZooCfg: s.zoocfg, Launch: s.launch, Admin: os.Getenv(adminVariable), OneByOne: true}
+}
 
 // settings returns the Java options that have an effect. If the variables come from running the shell files in bash,
 // this method skips the options that it cannot evaluate. The server reports those later.

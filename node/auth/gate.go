@@ -34,8 +34,6 @@ func (r *RefusalError) Error() string { return r.Cause }
 
 // The refusals.
 var (
-	ErrNoPort = &RefusalError{"no client port listens on this address, so the web page does not show the tree here; " +
-		"open it on the server's machine, or start the server with --admin", "clientPortAddress"}
 	ErrPlain         = &RefusalError{"this server's clients must use TLS, also over HTTP; use the address in admin_tls", "[tls]"}
 	ErrNoCertificate = &RefusalError{"this server's clients need a certificate that it trusts, also over HTTP", "tls.clients"}
 	ErrNoLogin       = &RefusalError{"this server serves only clients that have logged in", "enforce_auth"}
@@ -76,7 +74,7 @@ func (c *Connection) checkPortDemands() *RefusalError {
 	if !c.HTTP {
 		return nil // a client port has already checked its own requirements
 	}
-	refusal := ErrNoPort
+	refusal := ErrPlain
 	for _, p := range c.Ports {
 		switch {
 		case p.TLS && c.TLS == nil:

@@ -117,11 +117,11 @@ func (p *Page) asUser(do action) http.HandlerFunc {
 	}
 }
 
-// Guard passes a request on to the next handler only if the function 'admit' accepts it. If logIn is set, the browser
+// Guard passes a request on to the next handler only if Options.Admit accepts it. If logIn is set, the browser
 // must also be able to open a session and make requests with its login.
-func (p *Page) Guard(admit func(*http.Request) (Browser, error), logIn bool, next http.Handler) http.Handler {
+func (p *Page) Guard(logIn bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		b, err := admit(r)
+		b, err := p.opt.Admit(r)
 		if err == nil && logIn {
 			err = p.clients.check(r.Context(), b, r.Header.Get("Authorization"))
 		}

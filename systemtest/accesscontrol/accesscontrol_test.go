@@ -181,7 +181,7 @@ admin.forceHttps=true
 admin.needClientAuth=true
 admin.serverAddress=127.0.0.1
 admin.serverPort=`+port(admin)+"\n", "DIR", site.dir))
-	site.start("zoo", "serving the web page", "serve", "--zoocfg", site.path("zoo.cfg"))
+	site.start("zoo", "serving the web page", "serve", "--zoocfg", site.path("zoo.cfg"), "--admin", admin)
 	if got := fetch(t.Context(), other.Dial, http.MethodGet, admin+"/api/node?path=/", ""); !strings.Contains(got, "a certificate that it trusts") {
 		t.Errorf("with a certificate that the client port refuses: %.200q", got)
 	}

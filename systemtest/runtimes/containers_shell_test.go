@@ -66,7 +66,7 @@ func TestContainerHealthChecks(t *testing.T) {
 // TestContainerKeepsItsTreeOffTheAdminPort: ZooKeeper's admin server shows no data, so files publish that port without a thought.
 func TestContainerKeepsItsTreeOffTheAdminPort(t *testing.T) {
 	e := newEngine(t)
-	for flags, want := range map[string]string{"": "404", "-e ZOO_ADMINSERVER_ENABLED=true ": "200"} {
+	for flags, want := range map[string]string{"": "404", "-e ZOO_ADMINSERVER_ENABLED=true ": "404", "-e ZABKEEPER_ADMIN=:8080 ": "200"} {
 		container := e.start("docker run -d " + flags + shellImage + " gosu zookeeper zkServer.sh start-foreground")
 		e.run("docker exec " + container + " cub zk-ready localhost:2181 60")
 		const ask = " curl -s -o /dev/null -w '%{http_code}' -H 'X-Zabkeeper: 1' 'localhost:8080/api/node?path=/'"

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -415,4 +417,25 @@ func TestSetConfig(t *testing.T) {
 	if data != "server.1=…\nversion=1" || stat.Version != -1 || stat.Mzxid != z || len(f.takeEvents()) != 1 {
 		t.Errorf("got %q, %+v", data, stat)
 	}
+}
+
+// TestPlainCreateIsProposedWithoutTheContainerFlag: only the proposal changes, so that logs with that flag apply as they always have.
+func TestPlainCreateIsProposedWithoutTheContainerFlag(t *testing.T) {
+	body := func(flags wire.CreateFlags) []byte { return createBody("/a", "value", flags, openACL) }
+	inMulti := func() []byte { return multiBody(subOp{wire.OpCreate, body(wire.FlagContainer)}) }
+	for _, test := range []struct {
+		op         wire.OpCode
+		body, want []byte
+	}{
+		{wire.OpCreate, body(wire.FlagContainer), body(wire.FlagPersistent)},
+		{wire.OpCreate2, append(body(wire.FlagContainer), "surplus"...), append(body(wire.FlagPersistent), "surplus"...)},
+		{wire.OpCreateContainer, body(wire.FlagContainer), body(wire.FlagContainer)},
+		{wire.OpMulti, inMulti(), inMulti()},
+	} {
+		require.Equal(t, wire.OK, CheckForm(test.op, test.body, Identities{}, 0))
+		require.Equal(t, test.want, test.body, test.op)
+	}
+	f := newFixture(t)
+	require.Equal(t, wire.OK, f.apply(OpCreate, body(wire.FlagContainer)))
+	require.Equal(t, kindContainer, f.tree.node([]byte("/a")).kind)
 }

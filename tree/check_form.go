@@ -7,8 +7,8 @@ import (
 )
 
 // CheckForm checks everything about a client's write that does not depend on the state, in ZooKeeper's order. If it
-// passes, Apply does not refuse the operation for its form either. CheckForm may change body: if a recursive deletion
-// has a limit that only release 0.1.0 accepted, it lowers that limit.
+// passes, Apply does not refuse the operation for its form either. CheckForm may change body: see lowerLimit
+// and ignoreContainerFlag.
 func CheckForm(op wire.OpCode, body []byte, ids Identities, settings Settings) wire.ErrorCode {
 	switch {
 	case op.Class() != wire.ClassWrite:
@@ -29,6 +29,7 @@ func CheckForm(op wire.OpCode, body []byte, ids Identities, settings Settings) w
 	}
 	switch operationOf(op).action {
 	case actionCreate:
+		s.ignoreContainerFlag(body[:len(body)-len(r.Rest())])
 		return firstCode(checkCreateMode(op, &s, settings), checkSlash(s.Path), checkACL(s.ACL, ids, settings, ACLEntriesMax))
 	case actionCreateParents:
 		return firstCode(checkCreateParents(&s, settings), checkACL(s.ACL, ids, settings, ACLEntriesMax))

@@ -1,6 +1,7 @@
 package tree
 
 import (
+	"encoding/binary"
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -37,6 +38,17 @@ func (t *Tree) createChild(c *change, parent *znode, s *Step, rawACL []byte) (*z
 		t.measureEarly(undoRecord.node)
 	}
 	return undoRecord.node, wire.OK
+}
+
+// ignoreContainerFlag makes a plain create with the container's flag a create of a persistent node. That is what
+// ZooKeeper makes of it outside a multi. It patches the request before it is logged, because kindOf must keep applying
+// earlier logs as their servers did. The argument 'decoded' is the request up to the end of its record, whose last
+// field is the flags.
+func (s *Step) ignoreContainerFlag(decoded []byte) {
+	if (s.Op == wire.OpCreate || s.Op == wire.OpCreate2) && s.Flags == wire.FlagContainer {
+		s.Flags = wire.FlagPersistent
+		binary.BigEndian.PutUint32(decoded[len(decoded)-4:], uint32(s.Flags))
+	}
 }
 
 // kindOf returns the kind of the node that s creates, and its owner.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
@@ -36,9 +35,6 @@ func (b *bucket) currentUntil(ctx context.Context, now time.Time, enough time.Du
 	}
 	slices.Sort(folders)
 	for _, folder := range slices.Backward(folders) {
-		if !IsName(strings.TrimSuffix(folder, "/")) {
-			continue
-		}
 		proven, err := b.latestProofTime(ctx, folder)
 		if err != nil {
 			return time.Time{}, err

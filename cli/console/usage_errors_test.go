@@ -22,6 +22,8 @@ func TestErrorsOfTheSystem(t *testing.T) {
 	}{
 		{file("write", syscall.ENOSPC), "the disk of /data/log is full; free some space and try again"},
 		{file("preallocate", syscall.ENOSPC), "the disk of /data/log has no space for the next part of the log, which takes segment_bytes"},
+		{file("write", syscall.EDQUOT), "the disk of /data/log is full"},
+		{file("preallocate", syscall.EDQUOT), "the disk of /data/log has no space for the next part of the log"},
 		{file("open", syscall.EROFS), "the file system of /data/log is read-only"},
 		{file("open", syscall.ENOTDIR), "/data/log/spare.3 cannot be opened, because there is a file where a directory must be"},
 		{file("flock", syscall.ENOLCK), "the file system of /data/log has no locks"},

@@ -1,11 +1,16 @@
 package layout
 
 import (
+	"io/fs"
+	"os"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/require"
 )
 
 // readersPages returns the pages for users and operators. The pages on internals have other needs.
@@ -51,5 +56,25 @@ func TestPagesDescribeTheCurrentVersion(t *testing.T) {
 		for _, version := range ownVersion.FindAllString(text, -1) {
 			t.Errorf("%s names the version %s; move that to docs/operate/upgrading.md", page, strings.TrimSpace(version))
 		}
+	}
+}
+
+// nanosecondsWithWidth matches a format of 'date' that asks for some digits of the nanoseconds.
+var nanosecondsWithWidth = regexp.MustCompile(`%-?\d+N`)
+
+// TestDateGetsNoWidth: the date of uutils 0.8, which Ubuntu 26.04 has, ignores the width and drops leading zeros instead.
+func TestDateGetsNoWidth(t *testing.T) {
+	for _, dir := range []string{"docs", "examples", "packaging", "test_scripts", "systemtest/installing"} {
+		files := os.DirFS(path.Join(root, dir))
+		require.NoError(t, fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
+			if err != nil || !entry.Type().IsRegular() {
+				return err
+			}
+			text, err := fs.ReadFile(files, name)
+			if found := nanosecondsWithWidth.Find(text); found != nil && utf8.Valid(text) {
+				t.Errorf("%s/%s has %s; write %%N", dir, name, found)
+			}
+			return err
+		}))
 	}
 }

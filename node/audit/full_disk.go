@@ -2,7 +2,6 @@ package audit
 
 import (
 	"io"
-	"syscall"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
@@ -36,7 +35,7 @@ func (w retryingWriter) Write(p []byte) (written int, err error) {
 			w.wait.retries = 0
 			return written, nil
 		}
-		if !errno.Is(err, syscall.ENOSPC) || w.wait.retries == spaceRetries {
+		if !errno.LacksSpace(err) || w.wait.retries == spaceRetries {
 			return written, err
 		}
 		w.wait.retries++

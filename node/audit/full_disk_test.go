@@ -10,6 +10,7 @@ import (
 
 // fullDisk takes at most one byte of each write, and refuses the rest, until it has refused often enough.
 type fullDisk struct {
+	hasQuota bool // every other refusal is that of a quota
 	content  []byte
 	refusals int
 }
@@ -22,12 +23,15 @@ func (d *fullDisk) Write(p []byte) (int, error) {
 	d.refusals--
 	taken := min(1, len(p)-1)
 	d.content = append(d.content, p[:taken]...)
+	if d.refusals%2 == 0 && d.hasQuota {
+		return taken, syscall.EDQUOT
+	}
 	return taken, syscall.ENOSPC
 }
 
 func TestAShortLackOfSpaceLosesNoEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		disk := &fullDisk{}
+		disk := &fullDisk{hasQuota: true}
 		w := retryingWriter{disk, &spaceWait{}}
 		for range 2 {
 			disk.refusals = spaceRetries

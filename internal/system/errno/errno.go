@@ -48,3 +48,7 @@ func NotADirectory(err error) bool {
 func CannotSync(err error) bool {
 	return errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || Is(err, syscall.EINVAL) || Is(err, syscall.EROFS)
 }
+
+// LacksSpace reports whether the disk is full, or a quota is used up. Some volumes, such as those of CephFS and ZFS,
+// report only the latter.
+func LacksSpace(err error) bool { return Is(err, syscall.ENOSPC) || Is(err, syscall.EDQUOT) }

@@ -25,9 +25,7 @@ func Lacks(err error) bool {
 }
 
 // LacksSpace reports whether the disk is full, or the user's quota is used up.
-func LacksSpace(err error) bool {
-	return errno.Is(err, syscall.ENOSPC) || errno.Is(err, syscall.EDQUOT)
-}
+func LacksSpace(err error) bool { return errno.LacksSpace(err) }
 
 // opSync is the Op of a PathError from a failed sync, as in package os.
 const opSync = "sync"

@@ -63,7 +63,7 @@ get_as_anna() { as_digest "anna:$1" 'get /anna'; }
 create_as_super() { as_digest "super:$1" 'create -e /zookeeper/quota/probe'; }
 restore() { on 10.0.0.1 "zabkeeper backup restore --auth sasl:backup:change-me $* /backups"; }
 await_archive() {
-  until moment=$(date -u +%FT%T.%3NZ); sleep 1.5; restore --path /app --dry-run --at "$moment"; do :; done
+  until moment=$(date -u +%FT%T.%NZ); sleep 1.5; restore --path /app --dry-run --at "$moment"; do :; done
 }
 
 refuses_strangers() {

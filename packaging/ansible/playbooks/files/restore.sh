@@ -31,7 +31,11 @@ examine() {
   [ "$(field as_of)" != "$as_of" ] || zxid=$(field zxid)
 }
 
-print_state() { echo "{zxid: '$zxid', number: $((${zxid:-0})), as_of: '$as_of', ms: $(date -d "$as_of" +%s%3N)}"; }
+# milliseconds TIME prints a time as a number. Some versions of date ignore a width for the nanoseconds. The 1 keeps the shell from
+# reading those as octal.
+milliseconds() { echo $(($(date -d "$1" +%s) * 1000 + 1$(date -d "$1" +%N) / 1000000 - 1000)); }
+
+print_state() { echo "{zxid: '$zxid', number: $((${zxid:-0})), as_of: '$as_of', ms: $(milliseconds "$as_of")}"; }
 
 # can_compare fails for a program before 0.16.0.
 can_compare() { $program backup verify --help 2>/dev/null | grep -q -e --contains; }
@@ -42,7 +46,7 @@ last_change() {
   mark=$(field mark) at=$(field last_change_time)$(field last_change_not_before)
   [ -n "$mark" ] || return 0
   printf "{folder: '%s', mark: '%s', zxid: '%s', at: '%s', ms: %s}, " \
-    "$(printf %s "$1" | sed "s/'/''/g")" "$mark" "$(field last_change)" "$at" "$(date -d "${at:-@0}" +%s%3N)"
+    "$(printf %s "$1" | sed "s/'/''/g")" "$mark" "$(field last_change)" "$at" "$(milliseconds "${at:-@0}")"
 }
 
 inspect() {

@@ -37,7 +37,7 @@ func NewLogger(l *config.Log, terminal bool, out io.Writer) (zerolog.Logger, err
 	}
 	zerolog.SetGlobalLevel(level)
 	if !logsJSON(l, terminal) {
-		out = zerolog.ConsoleWriter{Out: out, TimeFormat: time.TimeOnly}
+		out = zerolog.ConsoleWriter{Out: out, NoColor: !terminal || os.Getenv("TERM") == "dumb", TimeFormat: wording.TimeLayout(terminal)}
 	} else {
 		out = printableJSON{out}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // Environment is what all commands share: their streams, and where their servers are.
@@ -15,9 +16,10 @@ type Environment struct {
 	Cluster *Flags // the connection flags, for commands that are clients
 }
 
-// SayTime prints a message with the time of day to standard error.
+// SayTime prints a message with the time to standard error.
 func (e *Environment) SayTime(format string, args ...any) {
-	_, _ = fmt.Fprintf(e.Stderr, time.Now().Format(time.TimeOnly)+" "+format+"\n", args...)
+	_, terminal := console.Terminal(e.Stderr)
+	_, _ = fmt.Fprintf(e.Stderr, time.Now().Format(wording.TimeLayout(terminal))+" "+format+"\n", args...)
 }
 
 // Connecting adds the connection flags (--server, --cluster and so on) to each command, or to its subcommands if it has

@@ -114,11 +114,15 @@ func (s *simulation) replay(env *cluster.Environment, mode sim.Mode, keepOnly bo
 	r := sim.Run(s.seed, o)
 	if s.shrink && r.Err != nil {
 		var runs int
+		progress := console.NewProgressLine(env.Stderr)
 		o, runs = sim.Shrink(s.seed, o, func(runs int, o sim.Options) {
-			_, _ = fmt.Fprintf(env.Stderr, "\rshrinking: run %d, %d faults, %d clients, %.1f s ",
-				runs, len(o.Keep), o.Clients, o.Seconds)
+			if progress != nil {
+				progress.Show(fmt.Sprintf("shrinking: run %d, %d faults, %d clients, %.1f s", runs, len(o.Keep), o.Clients, o.Seconds))
+			}
 		})
-		_, _ = fmt.Fprintln(env.Stderr)
+		if progress != nil {
+			progress.Clear()
+		}
 		r = sim.Run(s.seed, o)
 		defer func() {
 			_, _ = fmt.Fprintf(env.Stdout, "shrunk in %d runs to %d of %d faults; replay it with:\n"+

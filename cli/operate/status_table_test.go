@@ -82,6 +82,15 @@ func TestWatchPrintsJSONAfterEachChange(t *testing.T) {
 	}
 }
 
+func TestLinesInAPipeHaveDates(t *testing.T) {
+	var out bytes.Buffer
+	env := &cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: &out}}
+	w := &statusWatch{env: env, output: console.Text, servers: busyPair("n"), positions: map[string]position{}}
+	require.NoError(t, w.show(w.findChanges()))
+	env.SayTime("a remark")
+	require.Regexp(t, `^(\d{4}-\d\d-\d\dT[\d:.]{12}(Z|[-+][\d:]{5}) .*\n){3,}$`, out.String())
+}
+
 func TestWatchFitsEveryScreen(t *testing.T) {
 	w := &statusWatch{servers: busyPair("n"), changes: slices.Repeat([]string{strings.Repeat("change ", 30)}, changesShown)}
 	w.servers[0].Self.Why = strings.Repeat("reason ", 20)

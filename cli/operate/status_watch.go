@@ -163,7 +163,11 @@ func cancelOnKey(stdin io.Reader, end func()) (stop func()) {
 
 // findChanges returns a line for each change since the last round.
 func (w *statusWatch) findChanges() (lines []string) {
-	at := time.Now().Format("15:04:05.000")
+	layout := wording.WholeTime
+	if w.drawsTable() {
+		layout = "15:04:05.000"
+	}
+	at := time.Now().Format(layout)
 	add := func(s *diagnosis.Server, text string) {
 		name := s.Address
 		if s.Number != 0 {

@@ -119,5 +119,5 @@ func (l *lab) takeOne(ctx context.Context, m *measure, peer string, round int, f
 }
 
 func (l *lab) logf(format string, args ...any) {
-	_, _ = fmt.Fprintf(l.out, time.Now().Format(time.TimeOnly)+" "+format, args...)
+	_, _ = fmt.Fprintf(l.out, time.Now().Format(time.RFC3339)+" "+format, args...)
 }

@@ -80,7 +80,8 @@ func Visit(ctx context.Context, streams console.Streams, room, name string, dial
 	ch.outageNotice.Stop() // stateChanged starts it when a connection is lost
 	run := ch.runPiped
 	ch.screen = &pipeScreen{streams}
-	if tty, is := console.Terminal(streams.Stdin); is {
+	_, hasScreen := console.Terminal(streams.Stdout)
+	if tty, typed := console.Terminal(streams.Stdin); typed && hasScreen {
 		t := newTerminal(tty, streams.Stdout, name)
 		ch.screen = t
 		run = func(ctx context.Context, room *recipes.Room) error { return ch.runInteractive(ctx, room, t) }

@@ -79,8 +79,8 @@ func TestParentsNeedNoRightAboveThem(t *testing.T) {
 	server, at := newServer(t)
 	runAt(t, at, 0, "", "create /team")
 	server.Decide(func(r clienttest.Request) clienttest.Action {
-		if r.Path == "/team" {
-			t.Error("ZooKeeper may refuse a request for the existing parent")
+		if r.Path == "/team" && r.Op != wire.OpGetACL {
+			t.Error("ZooKeeper may refuse a create of the existing parent")
 		}
 		return clienttest.Answer
 	})

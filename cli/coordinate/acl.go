@@ -1,18 +1,23 @@
 package coordinate
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
-// aclFlag is the ACL of the znodes that a command creates. If it is nil, they are open to everyone.
+// aclFlag is the ACL of the znodes that a command creates, or nil if the user has given none.
 type aclFlag []client.ACL
 
-func (f *aclFlag) addTo(cmd *cobra.Command) {
-	cmd.Flags().Var(f, "acl", "protect the znodes that it creates, for example with auth::cdrwa (default: open to everyone)")
+func (f *aclFlag) addTo(cmd *cobra.Command, byDefault string) {
+	cmd.Flags().Var(f, "acl", "protect the znodes that it creates, for example with auth::cdrwa (default: "+byDefault+")")
 }
 
 func (f *aclFlag) Set(text string) (err error) {
@@ -29,3 +34,19 @@ func (f *aclFlag) String() string {
 }
 
 func (f *aclFlag) Type() string { return "ACL" }
+
+// defaultACL returns the ACL of a participant's znodes and of the folders that it creates, or nil if
+// they are open.
+func (l *lockedCommand) defaultACL(ctx context.Context, c *client.Client) ([]client.ACL, error) {
+	acl, err := defaultacl.New(c, defaultacl.ForFolder).For(ctx, path.Join(l.path, "participant"))
+	refusal, refused := errors.AsType[*defaultacl.Refusal](err)
+	switch {
+	case !refused:
+		return acl, err
+	// No folder is missing, and the lock's own ACL says who may list and delete participants. They only
+	// have to read each other's znodes. A semaphore needs a second folder for its queue.
+	case refusal.Parent == path.Join(c.Chroot(), l.path) && !l.flags.semaphore:
+		return client.ReadACL(), nil
+	}
+	return nil, fmt.Errorf("%w; give --acl: auth::cdrwa admits only your login, and world:anyone:cdrwa everyone", err)
+}

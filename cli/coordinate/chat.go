@@ -80,7 +80,7 @@ command line, 3 if no server could be reached.`,
 	cmd.Flags().StringVar(&name, "name", os.Getenv("USER"), "your name in the room")
 	cmd.Flags().DurationVar(&sessionTimeout, "session-timeout", client.DefaultSessionTimeout,
 		"how long others still see you after your connection is lost")
-	acl.addTo(cmd)
+	acl.addTo(cmd, "open to everyone")
 	cmd.Flag("name").DefValue = "$USER"
 	flagcheck.Declare(cmd,
 		flagcheck.AddressAt(0),

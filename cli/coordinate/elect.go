@@ -115,7 +115,7 @@ func (l *lockedCommand) requestSuccessor() error {
 }
 
 func (l *lockedCommand) list(ctx context.Context, output console.Format) error {
-	c, err := l.dial(ctx)
+	c, err := l.dial(ctx, nil)
 	if err != nil {
 		return l.withExitStatus(err)
 	}

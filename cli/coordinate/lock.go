@@ -65,7 +65,7 @@ func (f *lockFlags) add(cmd *cobra.Command) {
 		"how long others have to wait if this machine fails")
 	flags.DurationVar(&f.grace, "grace", 5*time.Second, "longest time between TERM and KILL when the command must end")
 	f.graceGiven = func() bool { return flags.Changed("grace") }
-	f.acl.addTo(cmd)
+	f.acl.addTo(cmd, "the nearest parent's, unless that is the root")
 	flags.BoolVar(&f.curator, "curator", false, "make Curator's locks and elections at PATH wait for this participant")
 }
 
@@ -260,18 +260,11 @@ func (l *lockedCommand) acquire(ctx context.Context) (*client.Client, *recipes.H
 // queue asks for the lock until it is granted. If the session expires, it continues with a new one.
 func (l *lockedCommand) queue(ctx context.Context) (*client.Client, *recipes.Held, error) {
 	for {
-		c, err := l.dial(ctx)
-		if err != nil {
-			return nil, nil, err
-		}
-		l.checkGrace(c.SessionTimeout())
-		l.cluster.Patient = true // the address is right, so retry from now on, even if all servers refuse connections
-		held, err := l.acquireWith(ctx, c)
-		if err == nil {
-			return c, held, nil
-		}
-		cluster.Close(c)
+		c, held, err := l.queueOnce(ctx)
 		switch {
+		case err == nil:
+			return c, held, nil
+		case errors.Is(err, client.ErrConnectionLoss): // while it read the ACL; recipes retry by themselves
 		case errors.Is(err, client.ErrSessionExpired):
 			l.notify("the session expired while waiting for %s; queueing again", l.path)
 		case errors.Is(err, recipes.ErrLost):
@@ -285,15 +278,52 @@ func (l *lockedCommand) queue(ctx context.Context) (*client.Client, *recipes.Hel
 	}
 }
 
+// queueOnce waits for the lock in a new session.
+func (l *lockedCommand) queueOnce(ctx context.Context) (*client.Client, *recipes.Held, error) {
+	c, err := l.dialWithACL(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	l.checkGrace(c.SessionTimeout())
+	held, err := l.acquireWith(ctx, c)
+	if err != nil {
+		cluster.Close(c)
+		return nil, nil, err
+	}
+	return c, held, nil
+}
+
+// dialWithACL opens a session whose znodes get the ACL of --acl, or else that of their nearest parent.
+func (l *lockedCommand) dialWithACL(ctx context.Context) (*client.Client, error) {
+	c, err := l.dial(ctx, l.flags.acl)
+	if err != nil {
+		return nil, err
+	}
+	l.cluster.Patient = true // the address is right, so retry from now on, even if all servers refuse connections
+	if l.flags.acl != nil {
+		return c, nil
+	}
+	acl, err := l.defaultACL(ctx, c)
+	if err == nil && acl == nil {
+		return c, nil
+	}
+	// Recipes take the ACL from the options of their client, so that takes a new one.
+	cluster.Close(c)
+	if err != nil {
+		return nil, err
+	}
+	return l.dial(ctx, acl)
+}
+
 // requeuePause is the time before a participant queues again.
 const requeuePause = 100 * time.Millisecond
 
-func (l *lockedCommand) dial(ctx context.Context) (*client.Client, error) {
+func (l *lockedCommand) dial(ctx context.Context, acl []client.ACL) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.ConnectTime)
 	defer cancel()
 	return l.cluster.Dial(ctx, client.Options{
 		SessionTimeout: l.flags.sessionTimeout,
-		DefaultACL:     l.flags.acl,
+		DefaultACL:     acl,
 		OnState:        cluster.ReportOutages(l.env.Stderr),
 	})
 }

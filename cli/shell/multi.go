@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -63,15 +64,16 @@ type operation struct {
 	line        int
 	name        string
 	path, typed string
-	parents     bool // create -p
+	data        []byte
+	version     int32
+	options     client.CreateOptions
 	stat        bool // set -s
 }
 
 // transaction collects the lines of a multi.
 type transaction struct {
 	operations   []operation
-	ops          client.Ops // in the same order
-	bytes        int        // a lower bound on the size of the request
+	bytes        int // a lower bound on the size of the request
 	hasEphemeral bool
 }
 
@@ -84,9 +86,14 @@ func runMulti(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
+	if !sh.link.active {
+		if err := t.chooseACLs(ctx, sh.client); err != nil {
+			return result{}, err
+		}
+	}
 	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
-	results, err := sh.client.Multi(ctx, &t.ops)
+	results, err := sh.client.Multi(ctx, t.ops())
 	if err != nil {
 		return result{}, t.explain(results, err)
 	}
@@ -186,29 +193,70 @@ func (t *transaction) add(ctx context.Context, sh *shell, number int, line strin
 		return err
 	}
 	o := operation{line: number, name: name, path: in.args[0], typed: in.typed}
-	var data []byte
 	switch name {
 	case "create":
-		var options client.CreateOptions
-		if options, err = sh.createOptions(in); err != nil {
+		if o.options, err = sh.createOptions(in); err != nil {
 			return err
 		}
-		o.parents = options.Parents
 		t.hasEphemeral = t.hasEphemeral || in.bool("ephemeral")
-		data, err = sh.data(ctx, in)
-		t.ops.Create(o.path, data, options)
+		o.data, err = sh.data(ctx, in)
 	case "set":
-		o.stat = in.bool("stat")
-		data, err = sh.setData(ctx, in)
-		t.ops.Set(o.path, data, in.version())
-	case "delete":
-		t.ops.Delete(o.path, in.version())
-	case "check":
-		t.ops.Check(o.path, in.version())
+		o.stat, o.version = in.bool("stat"), in.version()
+		o.data, err = sh.setData(ctx, in)
+	default:
+		o.version = in.version()
 	}
 	t.operations = append(t.operations, o)
-	t.bytes += operationBytesMin + len(o.path) + len(data)
+	t.bytes += operationBytesMin + len(o.path) + len(o.data)
 	return err
+}
+
+// chooseACLs gives each create without an ACL that of its nearest parent, which an earlier line may create.
+func (t *transaction) chooseACLs(ctx context.Context, zk *client.Client) error {
+	chooser := defaultacl.New(zk, defaultacl.ForData)
+	for i := range t.operations {
+		o := &t.operations[i]
+		var err error
+		switch o.name {
+		case "delete":
+			chooser.WillDelete(o.path)
+		case "create":
+			o.options.ACL, err = chooser.Plan(ctx, defaultacl.Create{
+				Path: o.path, ACL: o.options.ACL, Parents: o.options.Parents, Sequential: o.options.Mode.Sequential(),
+			})
+		}
+		if op, ok := errors.AsType[*client.OpError](err); ok && !isUnanswered(err) && !errors.Is(err, client.ErrNotSent) {
+			return o.failed(client.Describe(op.Err))
+		}
+		if _, refused := errors.AsType[*defaultacl.Refusal](err); refused {
+			return o.failed(adviseACL(err, "give an ACL after DATA").Error())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t *transaction) ops() *client.Ops {
+	ops := new(client.Ops)
+	for _, o := range t.operations {
+		switch o.name {
+		case "create":
+			ops.Create(o.path, o.data, o.options)
+		case "set":
+			ops.Set(o.path, o.data, o.version)
+		case "delete":
+			ops.Delete(o.path, o.version)
+		case "check":
+			ops.Check(o.path, o.version)
+		}
+	}
+	return ops
+}
+
+func (o operation) failed(why string) error {
+	return fmt.Errorf("line %d: %s %s: %s; nothing was changed", o.line, o.name, o.typed, why)
 }
 
 // explain names the line that has caused an error. Errors of the whole request, such as a lost connection, stay as they are.
@@ -223,7 +271,7 @@ func (t *transaction) explain(results []client.Result, err error) error {
 	case results != nil:
 		failed = slices.IndexFunc(results, func(r client.Result) bool { return !errors.Is(r.Err, wire.ErrRuntimeInconsistency) })
 	case errors.Is(err, client.ErrUnsupported):
-		failed = slices.IndexFunc(t.operations, func(o operation) bool { return o.parents })
+		failed = slices.IndexFunc(t.operations, func(o operation) bool { return o.options.Parents })
 		why = "these servers cannot create parents in a multi, so give each parent a line"
 	// The client library has refused to send the request, and its error names the invalid path.
 	default:
@@ -236,7 +284,7 @@ func (t *transaction) explain(results []client.Result, err error) error {
 	if above := parent(o.path); o.name == "create" && above != "/" && errors.Is(err, client.ErrNoNode) {
 		why = "parent " + above + " does not exist"
 	}
-	return fmt.Errorf("line %d: %s %s: %s; nothing was changed", o.line, o.name, o.typed, why)
+	return o.failed(why)
 }
 
 // report returns what the lines would print as single commands.

@@ -52,6 +52,7 @@ type shell struct {
 	emptyCluster  emptyname.Finding // set if the user's name for the cluster is empty
 	client        *client.Client
 	logins        []login // what addauth has added to the client's session
+	parentACLs    parentACLs
 	prompt        *prompt // nil unless interactive
 	printWatches  bool
 	history       history
@@ -152,7 +153,7 @@ func (sh *shell) connect(ctx context.Context) (err error) {
 		SessionTimeout:  sh.sessionTimeout,
 		ReadOnly:        sh.readOnly,
 		FrameBytesMax:   sh.link.frameBytesMax,
-		StepwiseParents: true,
+		StepwiseParents: sh.link.active, // otherwise, see createWithParents
 		RetryReads:      true,
 		AnswerTimeout:   sh.timeout,
 	}
@@ -179,7 +180,7 @@ func (sh *shell) disconnect() {
 		_, _ = fmt.Fprintf(sh.Stderr, "the servers did not confirm the end of the session; it expires in %v\n",
 			sh.client.SessionTimeout())
 	}
-	sh.client, sh.logins = nil, nil
+	sh.client, sh.logins, sh.parentACLs = nil, nil, parentACLs{}
 	sh.eventPrinters.Wait()
 }
 
@@ -265,6 +266,7 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 		res, err = c.run(ctx, sh, in)
 		return err
 	})
+	sh.parentACLs.forgetChanged(c, in)
 	if c.cleansUp && errors.Is(err, context.Canceled) {
 		err = &interruptedError{err}
 	}

@@ -29,7 +29,8 @@ func writeCommands() []*command {
 		{name: "create", args: "PATH [DATA] [ACL]", short: "Create a znode",
 			examples: []string{"/greeting hello", "-p --if-missing /app/workers 8", "--ttl 5m /maintenance"},
 			minArgs:  1, maxArgs: 3, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runCreate,
-			long:      dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r.\n\n" + ttlHelp,
+			long: dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r. Without it, the znode\n" +
+				"takes the ACL of its nearest parent, unless that is the root.\n\n" + ttlHelp,
 			flagRules: []flagcheck.Rule{flagcheck.Zero("ttl", "the znode does not expire")},
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")
@@ -184,11 +185,11 @@ func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {
 	// The timeout starts only now, because reading the input may take long.
 	ctx, cancel := sh.withTimeout(ctx)
 	defer cancel()
-	path, err := sh.client.Create(ctx, in.args[0], data, o)
+	path, _, err := sh.create(ctx, in.args[0], data, o)
 	if sh.existsAlready(ctx, in, err) {
 		return result{"", map[string]any{"path": in.args[0], "created": false}}, nil
 	}
-	err = sh.explainMissingParent(in, err)
+	err = adviseACL(sh.explainMissingParent(in, err), "give an ACL after DATA")
 	if err == nil && in.bool("ephemeral") {
 		sh.warnOfShortSession()
 	}

@@ -39,7 +39,7 @@ func TestBackupArguments(t *testing.T) {
 		"restore localhost:2181 backups":           "is a server; name a backup first",
 		"restore zk1 2026-01-31T04-00-00Z":         "is a folder, not a server",
 		"restore --at yesterday backups localhost": `"yesterday" is not a time`,
-		"restore --replace --path= backups":        "is not the path of a znode",
+		"restore --replace --path= backups":        "--path is empty",
 		"restore --path app backups":               "is not the path of a znode",
 		"restore --at 0x0 backups localhost":       `"0x0" is not the zxid`,
 		"restore --path /app --at= backups":        "--at is empty",

@@ -273,7 +273,6 @@ func TestCertKeepsTheSentencesThatPlaybooksParse(t *testing.T) {
 	require.Equal(t, "admin.pem\nserver-1.pem\n", stdout)
 	require.Regexp(t, `(?m)^made admin\.pem, because it was only valid until [\d-]+$`, stderr)
 	require.Regexp(t, `(?m)^made server-1\.pem, because it was not valid for lb$`, stderr)
-	require.Contains(t, stderr, "--client is empty")
 
 	stdout, stderr = cert("--client= --if-needed=False")
 	require.Equal(t, "admin.pem\nserver-1.pem\nca.pem\n", stdout)

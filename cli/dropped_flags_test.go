@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,6 +17,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/shell"
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
@@ -29,22 +30,36 @@ func allCommands(c *cobra.Command) []*cobra.Command {
 	return all
 }
 
-// flagWarnings checks the flags of a command line, without running the command.
-func flagWarnings(words ...string) (string, error) {
-	var warnings strings.Builder
-	streams := console.Streams{Stdout: io.Discard, Stderr: &warnings}
-	root := newRootCommand(&cluster.Environment{Streams: streams, Cluster: new(cluster.Flags)})
+// parseOnly parses a command line, and calls 'check' in the place of its command.
+func parseOnly(words []string, check func(*cluster.Environment, *cobra.Command, []string) error) (warnings string, _ error) {
+	var stderr strings.Builder
+	env := &cluster.Environment{Streams: console.Streams{Stdout: io.Discard, Stderr: &stderr}, Cluster: new(cluster.Flags)}
+	root := newRootCommand(env)
 	for _, c := range allCommands(root) {
 		c.Args = cobra.ArbitraryArgs
 		c.PreRunE = nil
-		c.RunE = func(c *cobra.Command, _ []string) error { return checkFlags(c, words) }
-		if at := c.Flags().Lookup("at"); at != nil {
-			delete(at.Annotations, cobra.BashCompOneRequiredFlag)
-		}
+		c.RunE = func(c *cobra.Command, args []string) error { return check(env, c, args) }
+		c.Flags().VisitAll(func(f *pflag.Flag) { delete(f.Annotations, cobra.BashCompOneRequiredFlag) })
 	}
 	root.SetArgs(words)
 	err := root.Execute()
-	return warnings.String(), err
+	return stderr.String(), err
+}
+
+// flagWarnings returns what a command that only reads would say about these flags.
+func flagWarnings(words ...string) (string, error) {
+	return parseOnly(words, func(env *cluster.Environment, c *cobra.Command, _ []string) error {
+		isShellWord := func(word string) bool { return shell.Command(word) != "" }
+		return flagcheck.Command(c, words, isShellWord).Enforce(env.Stderr, flagcheck.Reads)
+	})
+}
+
+// refusalOf returns the error with which the checks before a command refuse its line.
+func refusalOf(words ...string) error {
+	_, err := parseOnly(words, func(env *cluster.Environment, c *cobra.Command, args []string) error {
+		return checkLine(env, c, args, words)
+	})
+	return err
 }
 
 func TestDroppedFlagsAreReported(t *testing.T) {
@@ -64,53 +79,16 @@ func TestDroppedFlagsAreReported(t *testing.T) {
 	}
 }
 
-func TestEveryFlagIsChecked(t *testing.T) {
-	values := map[string][2]string{
-		"bool":     {"true", "false"},
-		"boolfunc": {"true", "false"},
-		"duration": {"1s", "2s"},
-		"FORMAT":   {"json", "yaml"},
-		"ACL":      {"auth::r", "auth::w"},
-	}
-	mayBeEmpty := []string{"server", "cluster", "after", "prefix", "name", "room", "at", "path"}
-	for _, c := range allCommands(newRootCommand(&cluster.Environment{Cluster: new(cluster.Flags)}))[1:] {
-		check := func(flags ...string) string {
-			warnings, err := flagWarnings(append(strings.Fields(c.CommandPath())[1:], flags...)...)
-			require.NoError(t, err, c.CommandPath())
-			return warnings
-		}
-		c.Flags().VisitAll(func(f *pflag.Flag) {
-			if f.Name == "tls-dir" { // it reads the directory while it is parsed
-				return
-			}
-			pair, isSpecial := values[f.Value.Type()]
-			if !isSpecial {
-				pair = [2]string{"1", "2"}
-			}
-			flag := "--" + f.Name
-			_, isList := f.Value.(pflag.SliceValue)
-			repeated := check(flag+"="+pair[0], flag+"="+pair[1])
-			assert.Equal(t, !isList, strings.Contains(repeated, flag+" takes one value"), "%s %s", c.Name(), flag)
-			refusesEmpty := c.Name() == "restore" && slices.Contains([]string{"data", "config", "zoocfg"}, f.Name)
-			if f.Value.Type() == "string" && !slices.Contains(mayBeEmpty, f.Name) && !refusesEmpty {
-				assert.Contains(t, check(flag, ""), flag+" is empty", c.Name())
-			}
-		})
-	}
-}
-
-func TestWarningsLeaveTheEffect(t *testing.T) {
+func TestWarningsLeaveTheEffectOfReads(t *testing.T) {
 	at := embedded.Start(t)
+	run("", "create", "--server", at, "-p", "/t/a", "x")
 	for _, tt := range []struct{ input, line, warning, output string }{
-		{"", "create -p /t/a --ca=", "--ca is empty", "/t/a"},
-		{"", "cli append /t text --server " + at, "--server has no effect after 'append'", ""},
-		{"get /t", "cli --timeout 1m --timeout 2m", "--timeout takes one value", "text --server"},
-		{"set -v 7 -v 0 /t/a x", "multi", "--version takes one value", ""},
+		{"", "get /t/a --ca=", "--ca is empty", "x"},
+		{"get /t/a", "cli --timeout 1m --timeout 2m", "--timeout takes one value", "x"},
 		{"", "get -o json -b /t/a", "--base64 has no effect", `"x"`},
 		{"", "cli -o json get -b /t/a", "--base64 has no effect", `"x"`},
 		{"ls -R -s /t", "cli", "--stat has no effect", "/t/a"},
-		{"", "cli deleteall --limit 0 /t/a", "--limit has no effect if it is 0", "Deleted 1 node"},
-		{"", "deleteall --limit 0 /t", "--limit has no effect if it is 0", "Deleted 1 node"},
+		{"", "ls --limit 0 /t", "--limit has no effect if it is 0", "a"},
 	} {
 		status, stdout, stderr := run(tt.input, strings.Fields("--server "+at+" "+tt.line)...)
 		require.Zero(t, status, "%s: %s", tt.line, stderr)
@@ -119,14 +97,31 @@ func TestWarningsLeaveTheEffect(t *testing.T) {
 	}
 }
 
+func TestFlagsThatCannotChangeTheOutcomeAreNotRefused(t *testing.T) {
+	for _, line := range []string{
+		"--server a:1 set --server a:1 /a x", "serve --one-by-one=false", "balance --auth digest:a:secret",
+		"backup restore --path /a --replace backups", "chat --server a:1 a:1", "lock /a program --name a --name b --ca= -",
+	} {
+		assert.NoError(t, refusalOf(strings.Fields(line)...), line)
+	}
+}
+
 func TestReplayWarnsOfSeveralModes(t *testing.T) {
 	_, _, stderr := run("", "simulate", "--seed", "1", "--seconds", "0.1", "--mode", "safety,oracle")
 	require.Contains(t, stderr, "warning: --mode takes one value with --seed")
 }
 
-func TestBalancerWarnsOfAChroot(t *testing.T) {
+func TestBalancerRefusesAChroot(t *testing.T) {
 	at := embedded.Start(t)
-	_, _, stderr := run("", "balance", "--server", at+"/app", "--listen", at) // it ends, because that port is in use
+	for _, flag := range []string{"--server", "--cluster"} {
+		status, _, stderr := run("", "balance", flag, at+"/app", "--listen", at)
+		require.Equal(t, console.StatusUsage, status)
+		require.Contains(t, stderr, "cannot confine its clients to /app")
+	}
+
+	t.Setenv("ZABKEEPER_SERVERS", at+"/app")
+	status, _, stderr := run("", "balance", "--listen", at)
+	require.Equal(t, console.StatusFailed, status, "it goes on until it finds its port in use")
 	require.Contains(t, stderr, "warning: the balancer ignores the path /app")
 }
 

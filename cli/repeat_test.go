@@ -86,7 +86,7 @@ func TestTTLTakesATimeOrMilliseconds(t *testing.T) {
 	for _, text := range []string{"500us", "1.5", "2d", "-5s", "18446744073710"} {
 		runAt(t, at, 2, "", "create --ttl="+text+" /refused")
 	}
-	require.Contains(t, runAt(t, at, 0, "", "create --ttl 0s /lasting"), "the znode does not expire")
+	require.Contains(t, runAt(t, at, 2, "", "create --ttl 0s /lasting"), "the znode does not expire")
 }
 
 func TestACLsAndQuotasNeedNoPrefix(t *testing.T) {

@@ -14,7 +14,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate"
-	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/service"
 	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/cli/measure"
@@ -52,12 +51,7 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{Isolated: true}}
 	root := newRootCommand(env)
 	words := shell.Arguments(root, shell.ZooKeeperFlags(args))
-	root.PersistentPreRunE = func(c *cobra.Command, own []string) error {
-		if err := checkFlags(c, words); err != nil {
-			return err
-		}
-		return checkTarget(env, c, own, args)
-	}
+	root.PersistentPreRunE = func(c *cobra.Command, own []string) error { return checkLine(env, c, own, words) }
 	root.SetArgs(words)
 	ran, err := root.ExecuteContextC(context.Background())
 	if writeErr := output.Lost(); writeErr != nil && !service.OutlivedReader(&env.Streams, writeErr) {
@@ -108,11 +102,6 @@ func explainMistake(err error, ran *cobra.Command, args []string) error {
 		return fmt.Errorf("%w; put the flags of a command after its name", console.FlagMistake(err, ran.Flags()))
 	}
 	return err
-}
-
-// checkFlags runs before every command, and warns about flags that the command would silently ignore.
-func checkFlags(c *cobra.Command, words []string) error {
-	return flagcheck.Command(c.ErrOrStderr(), c, words, func(word string) bool { return shell.Command(word) != "" })
 }
 
 // withOneDash returns the name of the first long flag that was written with one dash instead of two, as is usual for

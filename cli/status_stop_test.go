@@ -49,7 +49,7 @@ func TestMayStopSucceedsOnlyWhenConfirmed(t *testing.T) {
 		{"follower", yes, yes, "2", 1, "cannot tell whether server 2 may stop: no server leads"},
 		{"leader", yes, yes, "7", 2, "has no server 7"},
 		{"leader", yes, yes, "127.0.0.1:1", 2, "has no server 127.0.0.1:1"},
-		{"leader", yes, yes, "", 2, "one server's number"},
+		{"leader", yes, yes, "", 2, "--may-stop is empty"},
 		{"leader", yes, yes, "2,3", 2, "one server's number"},
 	} {
 		s, address := newServer(t)

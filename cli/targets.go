@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,42 +12,103 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/shell"
 )
 
-// mutatingCommands are the commands that change a cluster. checkTarget checks what they would write to. The commands of
-// package shell are not listed, because they make these checks themselves.
-var mutatingCommands = []string{"import", "backup restore", "migrate", "follow", "node add", "node remove", "node replace",
+// readCommands change nothing, and neither do their subcommands. Package shell knows that of its own commands. Any other
+// command counts as one that writes, so that a new command is strict by default.
+var readCommands = []string{"backup list", "backup show", "backup verify", "completion", "diff", "export", "help", "history",
+	"launcher", "node list", "simulate", "status", "top owner", "trace", "version", "word", cobra.ShellCompRequestCmd}
+
+// guessNamingCommands say which server they have chosen if the user has named none. The shell does that itself.
+var guessNamingCommands = []string{"import", "backup restore", "migrate", "follow", "node add", "node remove", "node replace",
 	"top end", "top slow", "top release", "chat", "bench", "fault"}
 
-// checkTarget runs before every command, and guards against writes to the wrong cluster or znode. 'args' holds the
-// command's arguments, and 'line' holds the whole command line.
-func checkTarget(env *cluster.Environment, c *cobra.Command, args, line []string) error {
-	var empty emptyname.Finding
-	switch name := strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "); {
-	case slices.Contains(mutatingCommands, name):
-		env.Cluster.NameGuess(env.Stderr)
-		empty = emptyTarget(c, args)
-	case name == "node invite", name == "lead":
-		empty = emptyTarget(c, args)
-	// Without a command to run, 'lock' and 'elect' only list the participants, so they need no check.
-	case (name == "lock" || name == "elect") && len(args) > 1:
-		empty = cmp.Or(emptyname.InFlagsOrEnvironment(c), emptyname.InPath(args[0]))
-	case name == "create", name == "cli" && !slices.Contains(line, "zkCli.sh"):
-		return checkContainerFlag(line)
-	}
-	return empty.WarnOrRefuse(env.Stderr)
+// nameOf returns a command's name without the program's, such as "backup create".
+func nameOf(c *cobra.Command) string { return strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" ") }
+
+// isShellCommand reports whether the command is one of the shell's, such as 'get'.
+func isShellCommand(c *cobra.Command) bool {
+	return c.GroupID != "" && shell.IsTopLevel(c.Name())
 }
 
-// emptyTarget looks for an empty name, which an unset shell variable can cause. It is for commands whose arguments may
-// include the address of the cluster.
-func emptyTarget(c *cobra.Command, args []string) emptyname.Finding {
+// strictnessOf says what a command with these arguments refuses.
+func strictnessOf(c *cobra.Command, args []string) flagcheck.Strictness {
+	name := nameOf(c)
+	isRead := func(read string) bool { return strings.HasPrefix(name+" ", read+" ") }
 	switch {
-	case slices.Contains(args, ""):
-		return "an argument is empty"
-	case slices.ContainsFunc(args, cluster.NamesServer):
-		return emptyname.InFlags(c)
+	// People restart a server, stop one, or delete a copy of the data if these commands succeed.
+	case name == "config check", c.Flags().Changed("may-stop"), c.Flags().Changed("contains"):
+		return flagcheck.Checks
+	case isShellCommand(c):
+		return shell.Strictness(name)
+	case c.HasSubCommands(), slices.ContainsFunc(readCommands, isRead):
+		return flagcheck.Reads
+	case name == "elect" && c.Flag("list").Value.String() == "true", name == "node format" && len(args) == 0:
+		return flagcheck.Reads
 	}
-	return emptyname.InFlagsOrEnvironment(c)
+	return flagcheck.Writes
+}
+
+// checkLine runs before every command. It refuses a line in which an empty, repeated or misplaced word would change what
+// is written, deleted or served. 'args' holds the command's arguments, and 'words' the whole command line.
+func checkLine(env *cluster.Environment, c *cobra.Command, args, words []string) error {
+	name := nameOf(c)
+	if name == "create" || name == "cli" && !shell.IsLink(c) {
+		if err := checkContainerFlag(words); err != nil {
+			return err
+		}
+	}
+	findings := flagcheck.Command(c, words, func(word string) bool { return shell.Command(word) != "" })
+	if name == "cli" {
+		c.SetContext(findings.Postpone(c.Context()))
+		return nil
+	}
+	strictness := strictnessOf(c, args)
+	if err := findings.Enforce(env.Stderr, strictness); err != nil {
+		return err
+	}
+	// With --data, a command works on a directory, so the default cluster does not matter.
+	env.Cluster.ForWrites = strictness == flagcheck.Writes && !c.Flags().Changed("data")
+	if slices.Contains(guessNamingCommands, name) {
+		env.Cluster.NameGuess(env.Stderr)
+	}
+	return checkArguments(c, args, strictness)
+}
+
+// checkArguments refuses a dash in the place of a file, and empty names in a line that writes.
+func checkArguments(c *cobra.Command, args []string, strictness flagcheck.Strictness) error {
+	switch name := nameOf(c); {
+	// These commands tell their paths and files from data themselves.
+	case isShellCommand(c), c.DisableFlagParsing:
+		return nil
+	case strings.HasPrefix(name, "backup ") && slices.Contains(args, "-"):
+		return errors.New("a backup is a folder, and cannot pass through a pipe; pack or unpack it with tar (write ./- if a folder has that name)")
+	case strictness == flagcheck.Reads:
+		return flagcheck.RefuseDash(args...)
+	// The other arguments are those of the job.
+	case name == "lock", name == "elect":
+		return emptyname.InPath(cluster.Address(args))
+	case name == "serve" && c.Flags().Changed("join"):
+		return emptyname.InAddress(c.Flag("join").Value.String())
+	}
+	for _, arg := range args {
+		if err := cmp.Or(flagcheck.RefuseDash(arg), emptyArgument(arg)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func emptyArgument(arg string) error {
+	switch {
+	case arg == "":
+		return emptyname.Refusal("an argument")
+	case cluster.HasPort(arg):
+		return emptyname.InAddress(arg)
+	}
+	return nil
 }
 
 // containerFlag matches -c, also after other flags of create that take no value.

@@ -6,7 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/client/clienttest"
 )
 
 const unsetHint = "is a variable not set?"
@@ -21,96 +25,86 @@ func runUnset(input, line string) (status int, stderr string) {
 	return status, stderr
 }
 
-func TestWritesWithEmptyNames(t *testing.T) {
+func TestRefusedLinesChangeNothing(t *testing.T) {
 	const export = `{"path":"/","text":"new"}`
-	for line, input := range map[string]string{
-		"deleteall /a/$X":                 "",
-		"deleteall /$X/a":                 "",
-		"set /a/$X new":                   "",
-		"set /a new --server $X":          "",
-		"set /a new --server ADDRESS/$X":  "",
-		"-c $X set /a new":                "",
-		"cli $X set /a new":               "",
-		"cli --server $X":                 "set /a new\nset /a newer\n",
-		"cli":                             "append /a/ new\n",
-		"cli ADDRESS":                     "connect ''\nset /a new\n",
-		"import --replace ADDRESS/$X":     `{"path":"/a","text":"new"}`,
-		"import --replace $X":             `{"path":"/a","text":"new"}`,
-		"import --replace /a/$X":          export,
-		"--server $X import --replace /a": export,
-	} {
-		t.Run(line, func(t *testing.T) {
-			server, address := newServer(t)
-			t.Setenv("ZABKEEPER_SERVERS", address)
-			line := strings.ReplaceAll(line, "ADDRESS", address)
-			run("", "create", "/a", "old")
-
-			t.Setenv("ZABKEEPER_STRICT_NAMES", "1")
-			status, stderr := runUnset(input, line)
-			require.NotZero(t, status)
-			require.Contains(t, stderr, unsetHint)
-			data, _ := server.Data("/a")
-			require.Equal(t, "old", data)
-
-			t.Setenv("ZABKEEPER_STRICT_NAMES", "0")
-			status, stderr = runUnset(input, line)
-			require.Zero(t, status, stderr)
-			require.Equal(t, 1, strings.Count(stderr, unsetHint), stderr)
-			data, _ = server.Data("/a")
-			require.NotEqual(t, "old", data)
-		})
+	server, address := newServer(t)
+	t.Setenv("ZABKEEPER_SERVERS", address)
+	run("", "create", "/a", "old")
+	_, port, _ := strings.Cut(address, ":")
+	placeholders := strings.NewReplacer("ADDRESS", address, "PORT", port)
+	check := func(input, line string, want int) {
+		status, stderr := runUnset(input, placeholders.Replace(line))
+		assert.Equal(t, want, status, "%s: %s", line, stderr)
+		assert.Regexp(t, "othing was changed|quotation marks|add --replace|full new path", stderr, line)
+		data, _ := server.Data("/a")
+		require.Equal(t, "old", data, line)
 	}
+	for _, line := range []string{
+		"deleteall /a/$X", "deleteall /$X/a", "deleteall --limit 0 /a", "cli deleteall --limit 0 /a",
+		"mv /a/$X /b", "cp /a /$X/b", "cp /a /b/$X", "create -p /$X/b", "create -s /$X/b/", "create -t 0 /b", "multi $X",
+		"set /a new --server $X", "set /a new --server $X:PORT", "set /a new --server ADDRESS/$X", "-c $X set /a new",
+		"set /a new --auth $X", "set /a new --ca $X", "set /a new --key file", "set /a new --auth --tls",
+		"--server localhost:PORT set /a new --server ADDRESS", "set -v 7 -v 0 /a new",
+		"cli $X set /a new", "cli $X PORT set /a new", "cli --server localhost:PORT ADDRESS set /a new",
+		"cli append /a new --server ADDRESS", "zkCli.sh -server $X set /a new", "zkCli.sh set /a/ new",
+		"import --replace ADDRESS/$X", "import --replace $X", "import --replace /a/$X", "--server $X import --replace /a",
+		"lock $X true", "lock /a/$X true", "elect --server $X /l true", "node remove 2 -c $X", "node invite --server $X",
+		"backup restore --replace --server $X backups", "backup restore --path /$X backups",
+		"config check --config $X", "status --may-stop $X", "serve --join $X:PORT --data /dev/null/data",
+	} {
+		check(export, line, console.StatusUsage)
+	}
+	check("set -v 7 -v 0 /a new", "multi", console.StatusUsage)
+	check(`set /a "{"a":1}"`, "multi", console.StatusUsage)
+
+	// In a script, only that line fails.
+	for _, input := range []string{"append /a/ new", "connect ''\nset /a new", "set -v 7 -v 0 /a new", `set /a "{"a":1}"`} {
+		check(input, "cli", console.StatusFailed)
+	}
+	for _, line := range []string{"cli --server $X", "cli --auth $X", "zkCli.sh -server $X"} {
+		check("set /a new", line, console.StatusFailed)
+	}
+	_, stdout, _ := run("delete /a/\nget /a", "cli")
+	assert.Equal(t, "old\n", stdout)
 }
 
-func TestStrictNames(t *testing.T) {
+func TestEmptyNamesThatAreAccepted(t *testing.T) {
 	_, address := newServer(t)
 	t.Setenv("ZABKEEPER_SERVERS", address)
-	t.Setenv("ZABKEEPER_STRICT_NAMES", "1")
-	for _, line := range []string{"create /a $X", "create -s /a/", "set / root", "ls /a/", "get /a --server $X", "cli $X ls /"} {
+	t.Setenv("ZABKEEPER_AUTH", "")
+	for _, line := range []string{
+		"create /a $X", "create -s /a/", "set / root", "ls /a/", "get /a --server $X", "cli $X ls /",
+		"get /a --server " + address + "/", "zkCli.sh -server " + address + "/ set /a new",
+	} {
 		status, stderr := runUnset("", line)
 		require.Zero(t, status, line)
 		require.Empty(t, stderr, line)
 	}
-	for _, line := range []string{"lock $X true", "elect --server $X /l true", "node remove 2 -c $X", "node invite --server $X"} {
-		status, stderr := runUnset("", line)
-		require.NotZero(t, status, line)
-		require.Contains(t, stderr, unsetHint, line)
-	}
-	for _, line := range []string{"mv /a/$X /b", "cp -r /$X/a /b", "cp /a /$X/b", "create -p /$X/b"} { // never valid
-		status, _ := runUnset("", line)
-		require.NotZero(t, status, line)
+}
+
+func TestRefusalNeedsNoServer(t *testing.T) {
+	s := clienttest.New()
+	address, stop, err := s.Listen()
+	require.NoError(t, err)
+	stop()
+	for _, line := range []string{"deleteall /a/", "cli deleteall /a/"} {
+		status, _ := runUnset("", "--server "+address+" "+line)
+		require.Equal(t, console.StatusUsage, status, line)
 	}
 }
 
 func TestEmptyNameInTheEnvironment(t *testing.T) {
 	_, address := newServer(t)
-	t.Setenv("ZABKEEPER_STRICT_NAMES", "1")
-	for servers, line := range map[string]string{"": "import", address + "/": "set / x"} {
+	for servers, line := range map[string]string{"": "cli set / x", address + "/": "set / x"} {
 		t.Setenv("ZABKEEPER_SERVERS", servers)
-		_, stderr := runUnset("", line)
+		status, stderr := runUnset("", line)
+		require.Equal(t, console.StatusUsage, status)
 		require.Contains(t, stderr, unsetHint)
 		for _, named := range []string{"--server " + address + " set / x", "cli " + address + " set / x"} {
 			status, stderr := runUnset("", named)
 			require.Zero(t, status, stderr)
 		}
 	}
-}
-
-func TestRestoreNeverReplacesTheDefaultClusterForAnEmptyName(t *testing.T) {
-	_, address := newServer(t)
-	t.Chdir(t.TempDir())
-	refuses := func(line string) bool {
-		_, stderr := runUnset("", line)
-		return strings.Contains(stderr, "Nothing was changed")
-	}
-	t.Setenv("ZABKEEPER_SERVERS", address)
-	require.True(t, refuses("backup restore --replace --server $X backups"))
-	require.True(t, refuses("-c $X backup restore --replace backups"))
-	require.False(t, refuses("backup restore --server $X backups"))
-	require.False(t, refuses("backup restore --replace backups"))
-	t.Setenv("ZABKEEPER_SERVERS", "")
-	require.True(t, refuses("backup restore --replace backups"))
-	require.False(t, refuses("backup restore --replace --server $X backups "+address))
 }
 
 func TestCreateWithTheNameOfACluster(t *testing.T) {

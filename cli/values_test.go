@@ -11,10 +11,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-func TestLostQuotationMarksAreReported(t *testing.T) {
+func TestLostQuotationMarksAreRefused(t *testing.T) {
 	at := cleanAddress(t)
 	runAt(t, at, 0, "", "create /a")
-	for line, warns := range map[string]bool{
+	for line, loses := range map[string]bool{
 		`set /a "{"workers": 8}"`: true,
 		`set /a ""text""`:         true,
 		`set /a "name="""`:        true,
@@ -26,8 +26,13 @@ func TestLostQuotationMarksAreReported(t *testing.T) {
 		`set /"a" ""`:             false,
 	} {
 		for _, command := range []string{"multi", "cli"} {
-			require.Equal(t, warns, strings.Contains(runAt(t, at, 0, line, command), "quotation marks"), "%s: %s", command, line)
+			status, _, stderr := run(line, "--server", at, command)
+			require.Equal(t, loses, status != 0, "%s: %s", command, line)
+			require.Equal(t, loses, strings.Contains(stderr, "quotation marks"), "%s: %s", command, line)
 		}
+		status, _, stderr := asLink(t, at, line)
+		require.Zero(t, status, line)
+		require.Equal(t, loses, strings.Contains(stderr, "quotation marks"), line)
 	}
 }
 

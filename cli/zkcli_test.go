@@ -35,9 +35,6 @@ func TestLinkWithEmptyVariable(t *testing.T) {
 	if _, stdout, stderr := asLink(t, address, "get /topics/\nls /topics\nset / root\n"); stdout != "data\n[orders]\n" || stderr != "" {
 		t.Errorf("got %s%s", stdout, stderr)
 	}
-	if status, _, stderr := run("", "deleteall", "/topics/", "--server", address); status != 0 {
-		t.Errorf("zabkeeper's own command: got %d, %s", status, stderr)
-	}
 }
 
 func TestLinkWithOlderForms(t *testing.T) {

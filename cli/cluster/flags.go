@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flaghelp"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
@@ -95,7 +96,7 @@ You can also put these flags before the command:
   zabkeeper -c staging get /config
 
 An unset variable leaves an empty name, as in --server "" or deleteall /tenants/.
-Commands that write warn of that. With ZABKEEPER_STRICT_NAMES=1 they refuse it.
+Commands that write refuse that.
 
 `
 
@@ -106,6 +107,10 @@ type Flags struct {
 	// client.DefaultDialer, so that all later connections of the process are encrypted. zabkeeper's own commands set
 	// Isolated to true.
 	Isolated bool
+	// ForWrites makes Find refuse what EmptyName finds.
+	ForWrites bool
+	// AcceptsRootChroot makes EmptyName accept HOST:PORT/, as ZooKeeper's clients do.
+	AcceptsRootChroot bool
 
 	server, name, auth string
 	tls                bool
@@ -177,6 +182,9 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	p, err := f.namedProfile()
 	if err != nil {
 		return nil, err
+	}
+	if empty := f.emptyName(address, p); empty != nil && f.ForWrites {
+		return nil, console.Exit(console.StatusUsage, empty)
 	}
 	subPath := ""
 	// An address that is only a path names a subtree of the cluster that the flags name.

@@ -84,7 +84,6 @@ command line, 3 if no server could be reached.`,
 	cmd.Flag("name").DefValue = "$USER"
 	flagcheck.Declare(cmd,
 		flagcheck.AddressAt(0),
-		flagcheck.MayBeEmpty("name room"),
 	)
 	return cmd
 }

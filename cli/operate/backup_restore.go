@@ -12,7 +12,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
@@ -67,7 +66,7 @@ If the server's settings are complete only with 'serve --tls', give --id without
 With --path, only that subtree becomes what it was, while the cluster serves: znodes are
 created, set and deleted, and watches fire. Sessions and ephemeral znodes stay. See first
 what it would do with --dry-run. A continuous backup that is following this cluster needs
---at, because its newest state is the present.
+--at, because its newest state is the present. --path / needs --replace.
 
 With --salvage, BACKUP is a damaged data directory. The command restores everything before
 the damage, and says what is lost. It does not change the directory.`,
@@ -75,7 +74,7 @@ the damage, and says what is lost. It does not change the directory.`,
   zabkeeper backup restore --replace --at '2026-01-31 12:34:56Z' /backups localhost:2181
   zabkeeper backup restore --data /var/lib/zabkeeper --config /etc/zabkeeper/server.toml /backups
   zabkeeper backup restore --path /app --at '2026-01-31 12:34:56Z' --dry-run /var/lib/zabkeeper`,
-		Args: cobra.MatchAll(argumentsCheck(backupArgument, serversArgument), r.checkClusterName),
+		Args: argumentsCheck(backupArgument, serversArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.server.IDSet = c.Flags().Changed("id")
 			return r.run(c.Context(), c.Flags().Changed, args)
@@ -99,10 +98,9 @@ the damage, and says what is lost. It does not change the directory.`,
 	env.Cluster.AddTo(c)
 	flagcheck.Declare(c,
 		flagcheck.AddressAt(1),
-		flagcheck.With("path").Ignores("replace"),
+		flagcheck.When("with --path", restoresBelowRoot).Ignores("replace"),
 		flagcheck.With("data").Reads("data config zoocfg id at dry-run salvage sessions above wait output path replace server cluster"),
 		flagcheck.When("with --ca, --cert or their variables", namesCertificates).Ignores("tls-dir"),
-		flagcheck.MayBeEmpty("at path data config zoocfg"),
 	)
 	return c
 }
@@ -149,36 +147,25 @@ func (r *restorer) run(ctx context.Context, given func(flag string) bool, args [
 	return console.Failed(r.restoreTree(ctx, state))
 }
 
+func restoresBelowRoot(l *flagcheck.Line) bool { return l.Has("path") && l.Value("path") != "/" }
+
 func namesCertificates(l *flagcheck.Line) bool {
 	return l.Has("ca", "cert") || os.Getenv("ZABKEEPER_CA") != "" || os.Getenv("ZABKEEPER_CERT") != ""
 }
 
-// checkClusterName refuses --replace if the cluster's name was given but is empty, as with an unset shell variable. The
-// command would otherwise delete the data of the default cluster.
-func (r *restorer) checkClusterName(c *cobra.Command, args []string) error {
-	if !r.replace || len(args) > 1 || emptyname.NamedByFlags(c) {
-		return nil
-	}
-	if empty := emptyname.InFlagsOrEnvironment(c); empty == emptyname.EmptyEnvironment {
-		return empty.Refuse()
-	}
-	return emptyname.InFlags(c).Refuse()
-}
-
-// checkFlags refuses invalid flags and combinations. That includes empty values, which usually come from unset shell
-// variables, and would make the command restore much more than was meant.
+// checkFlags refuses invalid flags and combinations.
 func (r *restorer) checkFlags(given func(name string) bool) error {
 	switch {
 	case r.wait < 0 || r.above < 0:
 		return errors.New("--wait and --above cannot be negative")
-	case given("at") && r.at == "":
-		return errors.New("--at is empty; name a time, or omit it for the newest state")
 	case r.salvage && (given("at") || r.sessions):
 		return errors.New("--salvage restores an earlier state than clients have seen, up to the damage; it cannot be combined with --at or --sessions")
 	case !given("path"):
 		return nil
 	case wire.CheckPath(r.path) != wire.OK:
 		return fmt.Errorf("--path %q is not the path of a znode, such as /app", r.path)
+	case r.path == "/" && !r.replace && !r.dryRun:
+		return errors.New("--path / would undo the whole tree; is a variable not set? If you mean it, add --replace")
 	case strings.HasPrefix(r.path+"/", "/zookeeper/"):
 		return fmt.Errorf("--path %s belongs to the servers, and cannot be restored; set quotas with setquota, and members with 'zabkeeper node'", r.path)
 	case r.sessions || given("above") || given("wait"):

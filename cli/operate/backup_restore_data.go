@@ -25,10 +25,6 @@ func (r *restorer) checkDataFlags(given func(name string) bool, args []string) e
 		return errors.New("--config, --zoocfg and --id describe the server of a data directory; name that with --data")
 	case !given("data"):
 		return nil
-	case r.server.Data == "":
-		return errors.New("--data is empty; name the directory to fill")
-	case given("config") && r.server.Settings == "", given("zoocfg") && r.server.ZooCfg == "":
-		return errors.New("the name of the settings file is empty")
 	case len(args) > 1 || given("server") || given("cluster"):
 		return errors.New("--data fills a directory without a running server, so it cannot be combined with the name of a cluster")
 	case given("path") || r.replace:

@@ -235,9 +235,16 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 		Encrypt:         f.encrypt,
 	}
 	if f.nodes == "" {
+		// A sidecar often inherits the variable of its application, which applies the chroot itself.
+		isInherited := !env.Cluster.NamedByFlags()
+		env.Cluster.AcceptsRootChroot = isInherited
 		c, err := env.Cluster.Find("")
 		if err != nil {
 			return o, err
+		}
+		if c.Chroot != "" && !isInherited {
+			return o, fmt.Errorf("the balancer cannot confine its clients to %s; "+
+				"remove that path here, and add it to their connect strings", c.Chroot)
 		}
 		if c.Chroot != "" {
 			_, _ = fmt.Fprintf(env.Stderr, "warning: the balancer ignores the path %s, "+

@@ -119,7 +119,6 @@ its session, 2 if not.`,
 		flagcheck.Without("zoocfg").Ignores("one-by-one clients-know-all-servers"),
 		flagcheck.Without("server").Ignores("cluster ca cert key"),
 		flagcheck.When("on a node table alone; add --id", checksOnlyTable).Ignores("tls zoocfg all-addresses"),
-		flagcheck.WarnsOfEmpty("server"),
 		flagcheck.Inherits("cluster tls ca cert key"),
 	)
 	return c

@@ -44,9 +44,8 @@ In a container without such a file, it uses the variables of ZooKeeper's images.
 				dir = args[1]
 				args = args[2:]
 			}
-			flagcheck.WarnOfDash(env.Stderr, dir)
-			if len(args) > 1 {
-				flagcheck.WarnOfDash(env.Stderr, args[1])
+			if err := flagcheck.RefuseDash(append([]string{dir}, args...)...); err != nil {
+				return err
 			}
 			err := runLink(c, dir, args, env)
 			if err != nil && cluster.Address(args) == "status" { // some programs read this line instead of the exit status

@@ -31,7 +31,6 @@ type command struct {
 	restOfLine       bool // the last argument is the rest of the line, with its spaces and quotation marks
 	offline          bool // works without a session
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
-	strictPath       bool // refuses a path with an empty component; older commands must still accept such a path
 	noTimeout        bool // --timeout limits each reply, but not the whole command
 	cleansUp         bool // the first signal only cancels its context, so that it can clean up
 	topLevel         bool // also a command of zabkeeper itself
@@ -45,6 +44,8 @@ type input struct {
 	args  []string // with absolute paths
 	typed string   // the first path, as the user typed it
 	flags *pflag.FlagSet
+
+	typedArgs []string // all arguments, as the user typed them
 }
 
 func (in *input) bool(name string) bool {
@@ -154,17 +155,9 @@ func (c *command) parse(words []string) (*input, error) {
 	return c.newInput(words, set)
 }
 
-// checkFlags warns about flags that the command would ignore. The argument 'in' is the result of parsing the words.
-func (c *command) checkFlags(warnings io.Writer, in *input, words []string) error {
-	if in.flags.NFlag() == 0 {
-		return nil
-	}
-	return flagcheck.ShellCommand(warnings, c.name, c.flagRules, in.flags, protectNumbers(c.withDoubleDashes(words)))
-}
-
 // newInput checks the arguments that are left after parsing the flags.
 func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) {
-	in := &input{args: slices.Clone(args), flags: flags}
+	in := &input{args: slices.Clone(args), typedArgs: args, flags: flags}
 	if c.restOfLine && len(args) > c.maxArgs { // the user's shell has split the text
 		in.args = append(in.args[:c.maxArgs-1], strings.Join(args[c.maxArgs-1:], " "))
 	}

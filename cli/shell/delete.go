@@ -19,7 +19,7 @@ func deleteAllCommand() *command {
 		minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteAll,
 		long: "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes. Data counts too: " +
 			"5 KiB count as one more znode, so one transaction deletes at most about 250 MB.",
-		flagRules: []flagcheck.Rule{flagcheck.Zero("limit", "the whole subtree is deleted")},
+		flagRules: []flagcheck.Rule{flagcheck.Zero("limit", "omit it to delete the whole subtree")},
 		flags: func(f *pflag.FlagSet) {
 			f.IntP("batch", "b", 0, "delete this many znodes per transaction")
 			f.Int("limit", 0, "delete nothing if there are more znodes than this")
@@ -29,7 +29,7 @@ func deleteAllCommand() *command {
 
 func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 	path, batch, limit := in.args[0], in.int("batch"), in.int("limit")
-	if in.flags.Changed("batch") && batch < 1 || limit < 0 || batch > 0 && limit > 0 {
+	if in.flags.Changed("batch") && batch < 1 || in.flags.Changed("limit") && limit < 1 || batch > 0 && limit > 0 {
 		return result{}, &usageError{"give either -b or --limit, above 0"}
 	}
 	if path == "/" {

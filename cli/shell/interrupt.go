@@ -81,7 +81,9 @@ func (sh *shell) readStdin(ctx context.Context) ([]byte, error) {
 
 // readFile is like readStdin, but reads a file, which may be a pipe too.
 func (sh *shell) readFile(ctx context.Context, name string) ([]byte, error) {
-	flagcheck.WarnOfDash(sh.Stderr, name)
+	if err := flagcheck.RefuseDash(name); err != nil {
+		return nil, asUsageError(err)
+	}
 	read := func() ([]byte, error) { return textfile.ReadBytes(name, sh.dataBytesMax()) }
 	if info, err := os.Stat(name); err != nil || info.Mode().IsRegular() {
 		return read()

@@ -2,17 +2,16 @@ package shell
 
 import (
 	"fmt"
-	"io"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
-// warnOfLostQuotes warns if the DATA argument loses quotation marks that were probably meant as part of it, as in
-// "{"a": 1}". The argument 'line' is the text that follows the command's name.
-func (c *command) warnOfLostQuotes(w io.Writer, line string) {
+// checkQuotes refuses a DATA argument that would lose quotation marks that were probably meant as part of it, as in
+// "{"a": 1}". The prompt and the link zkCli.sh only warn. The argument 'line' is the text that follows the command's name.
+func (sh *shell) checkQuotes(c *command, line string) error {
 	if !c.takesData() || !strings.ContainsAny(line, `'"`) {
-		return
+		return nil
 	}
 	var words []string
 	damaged := map[string]bool{}
@@ -25,12 +24,18 @@ func (c *command) warnOfLostQuotes(w io.Writer, line string) {
 		line = rest
 	}
 	if len(damaged) == 0 {
-		return
+		return nil
 	}
-	if in, err := c.parse(words); err == nil && len(in.args) > 1 && damaged[in.args[1]] {
-		_, _ = fmt.Fprintf(w, "warning: %s %s: DATA loses its inner quotation marks; to keep them, put it between the other kind, or use --file\n",
-			c.name, wording.PrintableLine(in.typed))
+	in, err := c.parse(words)
+	if isDamaged := err == nil && len(in.args) > 1 && damaged[in.args[1]]; !isDamaged {
+		return nil
 	}
+	const advice = "to keep them, put it between the other kind, or use --file"
+	if sh.isStrict(c) && !sh.link.active {
+		return &usageError{"DATA would lose its inner quotation marks; " + advice}
+	}
+	printWarnings(sh.Stderr, fmt.Sprintf("%s %s: DATA loses its inner quotation marks; %s", c.name, wording.PrintableLine(in.typed), advice))
+	return nil
 }
 
 // isFullyQuoted reports whether a word consists only of quoted parts that alternate between single and double quotes,

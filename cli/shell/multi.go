@@ -3,6 +3,7 @@ package shell
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
@@ -53,6 +53,7 @@ func operationNamed(name string) *command {
 			minArgs: 1,
 			maxArgs: 1,
 			paths:   1,
+			mutates: true, // it decides whether the other lines write
 			flags:   func(f *pflag.FlagSet) { versionFlag(f, "znode") },
 		}
 	}
@@ -166,7 +167,7 @@ func (sh *shell) parseOperation(line string) (string, *input, error) {
 	}
 	in, err := c.parse(words)
 	if err == nil {
-		err = c.checkFlags(sh.Stderr, in, words)
+		err = sh.checkFlags(c, in, words)
 	}
 	if err != nil {
 		return "", nil, err
@@ -176,11 +177,7 @@ func (sh *shell) parseOperation(line string) (string, *input, error) {
 			return "", nil, fmt.Errorf("--%s is not available in a multi, which carries out every line or none", flag)
 		}
 	}
-	c.warnOfLostQuotes(sh.Stderr, rest)
-	if c.trimsSlashes() {
-		err = emptyname.InPath(in.typed).Refuse()
-	}
-	return name, in, err
+	return name, in, cmp.Or(c.emptyName(in), c.emptyArgument(in), sh.checkQuotes(c, rest))
 }
 
 // operationBytesMin is the minimum size of an operation in a request, not counting its path and data. It consists of a

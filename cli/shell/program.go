@@ -15,7 +15,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/client"
@@ -42,6 +41,15 @@ func Command(name string) string {
 	return otherToolsNames[name]
 }
 
+// IsTopLevel reports whether the shell's command with this name is also a command of zabkeeper itself.
+func IsTopLevel(name string) bool {
+	c := commandNamed(name)
+	return c != nil && c.topLevel
+}
+
+// IsLink reports whether the command 'cli' runs as zkCli.sh.
+func IsLink(cli *cobra.Command) bool { return cli.Flags().Changed(linkFlag) }
+
 // Recursive returns "deleteall" if a command line has the command 'delete', or a synonym, with a flag such as -r.
 // Otherwise it returns "".
 func Recursive(args []string) string {
@@ -59,7 +67,7 @@ func Arguments(root *cobra.Command, args []string) []string {
 	if err != nil {
 		return args
 	}
-	if c := commandNamed(found.Name()); c == nil || !c.topLevel || found.Parent() != root {
+	if !IsTopLevel(found.Name()) || found.Parent() != root {
 		return args
 	}
 	return protectNumbers(args)
@@ -93,8 +101,11 @@ command line, 3 if no server could be reached.`,
   zabkeeper cli localhost:2181 sync /a
   zabkeeper cli n1:2181,n2:2181,n3:2181/app < script.txt`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			address, words, err := addressFirst(cmd, args)
+			address, words, err := sh.addressFirst(cmd, args)
 			if err != nil {
+				return err
+			}
+			if err := sh.checkOwnFlags(cmd, words); err != nil {
 				return err
 			}
 			if err := sh.useZooKeepersSettings(); err != nil {
@@ -103,15 +114,13 @@ command line, 3 if no server could be reached.`,
 			if sh.cluster, err = sh.flags.Find(address); err != nil {
 				return err
 			}
-			sh.emptyCluster = emptyname.InFlagsOrEnvironment(cmd)
+			sh.flags.AcceptsRootChroot = sh.link.active
+			sh.emptyCluster = sh.flags.EmptyName("")
 			if address != "" || len(args) > 0 && args[0] == "" {
-				sh.emptyCluster = emptyname.InAddress(address)
+				sh.noteAddress(address)
 			}
 			sh.noteTimeout(cmd)
 			sh.link.waitLimit = sh.waitLimit(cmd.Flags())
-			if len(words) > 0 && commandNamed(words[0]).flags == nil {
-				flagcheck.ShellArguments(sh.Stderr, words[0], cmd.Flags(), words[1:])
-			}
 			return sh.run(cmd.Context(), words)
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
@@ -140,15 +149,31 @@ command line, 3 if no server could be reached.`,
 	return cmd
 }
 
+// checkOwnFlags checks the flags of 'cli'. The words are its single command. Without one, it is unknown whether anything
+// will be written, so the refusal is kept for each line that writes.
+func (sh *shell) checkOwnFlags(cmd *cobra.Command, words []string) error {
+	findings := flagcheck.Postponed(cmd.Context())
+	if len(words) == 0 {
+		sh.refusedFlag = findings.Refusal(flagcheck.Writes)
+		return findings.Enforce(sh.Stderr, flagcheck.Reads)
+	}
+	if commandNamed(words[0]).flags == nil {
+		findings = append(findings, flagcheck.ShellArguments(words[0], cmd.Flags(), words[1:])...)
+	}
+	return findings.Enforce(sh.Stderr, Strictness(words[0]))
+}
+
 // addressFirst separates the optional address from the command. Flags may come between the two.
-func addressFirst(cmd *cobra.Command, args []string) (address string, words []string, err error) {
+func (sh *shell) addressFirst(cmd *cobra.Command, args []string) (address string, words []string, err error) {
 	if len(args) > 1 && commandNamed(args[0]) == nil && !cluster.HasPort(args[0]) && portWord.MatchString(args[1]) {
 		args = append([]string{net.JoinHostPort(strings.Trim(args[0], "[]"), args[1])}, args[2:]...)
 	}
 	if last := len(args) - 1; last >= 0 && last < 2 && strings.Contains(args[last], " ") { // a whole line in quotation marks
 		if line, _, err := splitWords(args[last], 0); err == nil && len(line) > 0 && commandNamed(line[0]) != nil {
 			_, rest := cutWord(args[last])
-			commandNamed(line[0]).warnOfLostQuotes(cmd.ErrOrStderr(), rest)
+			if err := sh.checkQuotes(commandNamed(line[0]), rest); err != nil {
+				return "", nil, err
+			}
 			args = append(args[:last:last], line...)
 		}
 	}
@@ -206,10 +231,9 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 			if sh.cluster, err = sh.flags.Find(""); err != nil {
 				return err
 			}
-			sh.emptyCluster = emptyname.InFlagsOrEnvironment(cmd)
 			sh.noteTimeout(cmd)
 			sh.mode, sh.bare = oneCommand, true
-			return sh.runSingleCommand(cmd.Context(), c, func() error { return sh.finish(cmd.Context(), c, in, nil) })
+			return sh.runSingleCommand(cmd.Context(), c, in, sh.checkTarget(c, in))
 		},
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 			if len(args) >= c.paths {

@@ -18,14 +18,13 @@ func putCommand() *command {
 		long: dataHelp + "\nAn existing znode keeps its ACL and its children. Other clients may create or\n" +
 			"delete the znode at the same time; the last write wins. A new znode takes the\n" +
 			"ACL of its nearest parent, unless that is the root. For another ACL, use create.",
-		minArgs:    1,
-		maxArgs:    2,
-		paths:      1,
-		mutates:    true,
-		noTimeout:  true,
-		strictPath: true,
-		topLevel:   true,
-		run:        runPut,
+		minArgs:   1,
+		maxArgs:   2,
+		paths:     1,
+		mutates:   true,
+		noTimeout: true,
+		topLevel:  true,
+		run:       runPut,
 		flags: func(f *pflag.FlagSet) {
 			parentsFlag(f)
 			fileFlag(f)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 )
 
 func sessionCommands() []*command {
@@ -41,7 +40,7 @@ func runConnect(ctx context.Context, sh *shell, in *input) (result, error) {
 			return result{}, err
 		}
 		sh.cluster = c
-		sh.emptyCluster = emptyname.InAddress(address)
+		sh.noteAddress(address)
 	}
 	sh.disconnect()
 	return result{}, sh.connect(ctx)

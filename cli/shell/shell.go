@@ -18,7 +18,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
@@ -49,7 +48,8 @@ type shell struct {
 
 	out           *screen
 	cluster       *cluster.Cluster
-	emptyCluster  emptyname.Finding // set if the user's name for the cluster is empty
+	emptyCluster  error // set if the user's name for the cluster has an empty part
+	refusedFlag   error // set if a flag of 'cli' rules out writes
 	client        *client.Client
 	logins        []login // what addauth has added to the client's session
 	parentACLs    parentACLs
@@ -72,7 +72,8 @@ func (sh *shell) run(ctx context.Context, words []string) error {
 	if len(words) > 0 {
 		sh.mode = oneCommand
 		c := commandNamed(words[0]) // addressFirst has found it
-		return sh.runSingleCommand(ctx, c, func() error { return sh.do(ctx, c, words[1:]) })
+		in, err := sh.parse(c, words[1:])
+		return sh.runSingleCommand(ctx, c, in, err)
 	}
 	defer sh.disconnect()
 	if tty, is := console.Terminal(sh.Stdin); is {
@@ -92,16 +93,16 @@ func (sh *shell) withStatus(err error) error {
 	return err
 }
 
-// runSingleCommand connects, and calls the function 'do' to run one command.
-func (sh *shell) runSingleCommand(ctx context.Context, c *command, do func() error) error {
+// runSingleCommand connects, and runs one command. If err is not nil, it only reports that mistake in the command.
+func (sh *shell) runSingleCommand(ctx context.Context, c *command, in *input, err error) error {
 	defer sh.disconnect()
-	if !c.offline {
+	if err == nil && !c.offline {
 		if err := sh.connectFirst(ctx); err != nil {
 			return console.Exit(console.StatusNoServers, err)
 		}
 	}
 	var usage *usageError
-	if err := do(); errors.As(err, &usage) {
+	if err := sh.finish(ctx, c, in, err); errors.As(err, &usage) {
 		return console.Exit(console.StatusUsage, nil)
 	}
 	if !sh.failed {
@@ -211,34 +212,37 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 	if err != nil {
 		return sh.fail(name, c.withUsage(err))
 	}
-	c.warnOfLostQuotes(sh.Stderr, rest)
-	return sh.do(ctx, c, words)
+	in, err := sh.parse(c, words)
+	if err == nil {
+		err = sh.checkQuotes(c, rest)
+	}
+	return sh.finish(ctx, c, in, err)
 }
 
-// do parses the words that follow a command's name, and then runs the command as sh.execute does.
-func (sh *shell) do(ctx context.Context, c *command, words []string) error {
+// parse reads and checks the words that follow a command's name.
+func (sh *shell) parse(c *command, words []string) (*input, error) {
 	parse := (*command).parse
 	if sh.link.active {
 		parse = sh.parseAsZooKeeper
 	}
 	in, err := parse(c, words)
-	if errors.Is(err, errHelp) {
-		return sh.report(c.name, result{c.help(), c.help()})
+	if err == nil {
+		err = sh.checkFlags(c, in, words)
 	}
 	if err == nil {
-		err = c.checkFlags(sh.Stderr, in, words)
+		err = sh.checkTarget(c, in)
 	}
-	return sh.finish(ctx, c, in, err)
+	return in, err
 }
 
 // finish runs a parsed command. If err is not nil, parsing has failed, and finish only reports that error.
 func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) error {
+	if errors.Is(err, errHelp) {
+		return sh.report(c.name, result{c.help(), c.help()})
+	}
 	label := c.name // what errors begin with
 	if in != nil && in.typed != "" {
 		label += " " + in.typed
-	}
-	if err == nil {
-		err = sh.checkEmptyNames(c, in)
 	}
 	if err == nil && !c.offline && sh.client == nil {
 		err = errors.New("not connected, see 'help connect'")

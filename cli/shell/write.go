@@ -31,7 +31,7 @@ func writeCommands() []*command {
 			minArgs:  1, maxArgs: 3, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runCreate,
 			long: dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r. Without it, the znode\n" +
 				"takes the ACL of its nearest parent, unless that is the root.\n\n" + ttlHelp,
-			flagRules: []flagcheck.Rule{flagcheck.Zero("ttl", "the znode does not expire")},
+			flagRules: []flagcheck.Rule{flagcheck.Zero("ttl", "without it, the znode does not expire")},
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")
 				f.BoolP("ephemeral", "e", false, "delete the znode when this session ends")

@@ -2,15 +2,13 @@
 // of the command does not read, that is empty, that a later repetition overrides, that is consumed as another flag's
 // value, or that is meant for another program. It also reports a dash that is taken for the name of a file.
 //
-// Contract. A command line that worked in an earlier release must keep its effect, so the checks change no flag, and
-// only print warnings. The exceptions are a --dry-run that would be ignored, and a backup that would bypass a pipe:
-// these are errors. No warning quotes a flag's value, which may be a password. A command that reads a flag only in some
-// of its forms says so by calling Declare next to the definitions of its flags.
+// Contract. The checks change no flag. The command's Strictness decides whether a finding is an error or a warning. No
+// finding quotes a flag's value, which may be a password. Every flag is checked without being listed. A command that
+// reads a flag only in some of its forms says so by calling Declare next to the definitions of its flags.
 package flagcheck
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -27,7 +25,7 @@ func Skip(c *cobra.Command) { c.Annotations = map[string]string{skipAnnotation: 
 
 // Command checks a command that cobra is about to run. The argument 'words' is the whole command line. The function
 // isShellCommand is needed to find where the flags of 'zabkeeper cli' end.
-func Command(warnings io.Writer, c *cobra.Command, words []string, isShellCommand func(string) bool) error {
+func Command(c *cobra.Command, words []string, isShellCommand func(string) bool) Findings {
 	onlyExplains := !c.HasParent() || c.Name() == "help" || c.Name() == cobra.ShellCompRequestCmd
 	isRefused := c.ValidateFlagGroups() != nil
 	if onlyExplains || isRefused || c.Annotations[skipAnnotation] != "" {
@@ -42,103 +40,106 @@ func Command(warnings io.Writer, c *cobra.Command, words []string, isShellComman
 	if l.command == "cli" {
 		l.readAfterAddress(isShellCommand)
 	}
-	if err := l.checkDashArguments(warnings, c.InOrStdin()); err != nil {
-		return err
-	}
-	return l.report(warnings)
+	return l.findings()
 }
 
 // ShellCommand checks a command of zabkeeper's shell. The flag set must already have parsed the words.
-func ShellCommand(warnings io.Writer, name string, rules []Rule, flags *pflag.FlagSet, words []string) error {
+func ShellCommand(name string, rules []Rule, flags *pflag.FlagSet, words []string) Findings {
 	l := &Line{command: name, rules: rules, flags: flags}
 	l.read(words)
-	return l.report(warnings)
+	return l.findings()
 }
 
 // ShellArguments checks the arguments of a command that follows 'zabkeeper cli', and has no flags of its own.
-func ShellArguments(warnings io.Writer, name string, cliFlags *pflag.FlagSet, args []string) {
+func ShellArguments(name string, cliFlags *pflag.FlagSet, args []string) (found Findings) {
 	for _, arg := range args {
 		if f := flagNamedBy(arg, cliFlags); f != nil {
-			warn(warnings, "--%s has no effect after '%s', which takes it as an argument; put it before '%[2]s'",
-				f.Name, name)
+			found.add(Writes, "--%s has no effect after '%s', which takes it as an argument; "+
+				"put it before '%[2]s', or put the whole text between quotation marks", f.Name, name)
 		} else if arg == "--dry-run" {
-			warn(warnings, "'%s' has no --dry-run, and takes it as an argument", name)
+			found.add(Writes, "'%s' has no --dry-run, and takes it as an argument", name)
 		}
 	}
+	return found
 }
 
-func warn(w io.Writer, format string, args ...any) {
-	_, _ = fmt.Fprintf(w, "warning: "+format+"\n", args...)
-}
-
-func (l *Line) report(warnings io.Writer) error {
-	if err := l.checkDryRun(); err != nil {
-		return err
-	}
+func (l *Line) findings() Findings {
+	found := l.checkDryRun()
 	for _, u := range l.misplaced {
 		advice := "remove it"
 		if l.flags.Lookup(u.flag.Name) != nil {
 			advice = fmt.Sprintf("see 'zabkeeper help %s' for that command's own --%s", l.command, u.flag.Name)
 		}
-		warn(warnings, "--%s has no effect before '%s'; %s", u.flag.Name, l.command, advice)
+		found.add(Writes, "--%s has no effect before '%s'; %s", u.flag.Name, l.command, advice)
 	}
 	for i, u := range l.uses {
 		if l.isInProgramArguments(u) {
-			warn(warnings, "%s goes to '%s', not to %[3]s; if it is meant for %[3]s, put -- before that command",
+			found.add(Writes, "%s goes to '%s', not to %[3]s; if it is meant for %[3]s, put -- before that command",
 				u.names(), l.command, l.Args[1])
 		}
-		if isLast := !slices.ContainsFunc(l.uses[i+1:], u.hasSameVariable); !isLast {
+		isLast := !slices.ContainsFunc(l.uses[i+1:], u.hasSameVariable)
+		if !isLast && !u.isList() {
 			continue
 		}
-		if problem := l.problemOf(u); problem != "" {
-			warn(warnings, "--%s %s", u.flag.Name, problem)
+		if problems := l.checkValue(u); len(problems) > 0 {
+			found = append(found, problems...)
+		} else if isLast {
+			found = append(found, l.checkForm(u)...)
 		}
 		if u.replacesAny(l.uses[:i]) {
-			warn(warnings, "--%s takes one value, so all but the last one are ignored", u.flag.Name)
+			start := "--" + u.flag.Name + " takes one value"
+			found = append(found, finding{Checks, start + ", but has several; remove all but one",
+				start + ", so all but the last one are ignored"})
 		}
 	}
-	return nil
+	return found
 }
 
-func (l *Line) checkDryRun() error {
-	dryRun := l.flags.Lookup("dry-run")
-	if dryRun == nil {
+func (l *Line) checkDryRun() (found Findings) {
+	if !l.Has("dry-run") {
 		return nil
 	}
-	for _, u := range l.uses {
-		if flagNamedBy(u.value, l.flags) == dryRun {
-			return fmt.Errorf("--%s takes --dry-run as its value; is a variable not set? Nothing was changed",
-				u.flag.Name)
-		}
+	if f := l.formThatIgnores("dry-run"); f != nil {
+		found.add(Reads, "--dry-run is not available %s", f.name)
 	}
-	if f := l.formThatIgnores("dry-run"); f != nil && l.Has("dry-run") {
-		return fmt.Errorf("--dry-run is not available %s; nothing was changed", f.name)
-	}
-	return nil
+	return found
 }
 
-// problemOf returns the rest of a sentence that begins with the flag, or "" if the command obeys the flag.
-func (l *Line) problemOf(u use) string {
+// checkValue looks for the traces of an unset variable, and for a dash that is no stream.
+func (l *Line) checkValue(u use) (found Findings) {
 	name := u.flag.Name
-	if other := flagNamedBy(u.value, l.flags); other != nil && strings.HasPrefix(u.value, "--") {
-		return fmt.Sprintf("takes --%s as its value; is a variable not set?", other.Name)
-	}
+	other := flagNamedBy(u.value, l.flags)
 	switch {
-	case u.value == "" && l.mayBeEmpty(name), u.isSwitchedOff():
-		return ""
-	case u.value == "" && u.flag.DefValue == "":
-		return "is empty, and has no effect; is a variable not set?"
-	case u.value == "":
-		return "is empty; is a variable not set?"
+	case other != nil && (strings.HasPrefix(u.value, "--") || !l.takesText(name)):
+		found.add(Checks, "--%s takes --%s as its value; is a variable not set?", name, other.Name)
+	case u.value == dash && !l.takesDash(name):
+		found.add(Reads, "--%s %s %s", name, dash, dashProblem)
+	case u.value == "" && !l.declares(allowsEmpty, name):
+		empty := finding{refusedFrom: Checks, problem: "--" + name + " is empty; is a variable not set?"}
+		if !namesCluster(name) { // a read uses the default cluster
+			empty.warning = empty.problem
+		}
+		found = append(found, empty)
 	}
-	if f := l.formThatIgnores(name); f != nil {
-		return "has no effect " + f.name
-	}
-	if l.takesDashForFile(u) {
-		return dash + " " + dashProblem
-	}
-	return ""
+	return found
 }
+
+// checkForm reports a flag that this form of the command does not read.
+func (l *Line) checkForm(u use) (found Findings) {
+	name := u.flag.Name
+	form := l.formThatIgnores(name)
+	if form == nil || u.value == "" || u.isSwitchedOff() {
+		return nil
+	}
+	refusedFrom := never
+	if form.changesOutcome || namesCluster(name) && !slices.Contains(l.Args, u.value) {
+		refusedFrom = Writes
+	}
+	found.add(refusedFrom, "--%s has no effect %s", name, form.name)
+	return found
+}
+
+func namesCluster(flag string) bool { return flag == "server" || flag == "cluster" }
 
 // flagNamedBy returns the flag that a word such as --server=a, -server or -c names, or nil.
 func flagNamedBy(word string, flags *pflag.FlagSet) *pflag.Flag {

@@ -1,7 +1,6 @@
 package flagcheck
 
 import (
-	"io"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -14,7 +13,7 @@ func TestUnreadDryRunIsRefused(t *testing.T) {
 	flags.Bool("ephemeral", false, "")
 	flags.Bool("dry-run", false, "")
 	rules := []Rule{With("ephemeral").Reads("ephemeral")}
-	check := func(words ...string) error { return ShellCommand(io.Discard, "serve", rules, flags, words) }
+	check := func(words ...string) error { return ShellCommand("serve", rules, flags, words).Refusal(Reads) }
 
 	require.ErrorContains(t, check("--ephemeral", "--dry-run"), "--dry-run is not available with --ephemeral")
 	require.NoError(t, check("--ephemeral", "--dry-run=false"))

@@ -44,10 +44,14 @@ func (u use) hasSameVariable(other use) bool {
 	return u.flag == other.flag || reflect.ValueOf(u.flag.Value).Comparable() && u.flag.Value == other.flag.Value
 }
 
+func (u use) isList() bool {
+	_, is := u.flag.Value.(pflag.SliceValue)
+	return is
+}
+
 func (u use) replacesAny(earlier []use) bool {
-	_, isList := u.flag.Value.(pflag.SliceValue)
 	isReplaced := func(e use) bool { return u.hasSameVariable(e) && e.value != u.value }
-	return !isList && slices.ContainsFunc(earlier, isReplaced)
+	return !u.isList() && slices.ContainsFunc(earlier, isReplaced)
 }
 
 // isSwitchedOff reports whether the flag is a switch that is explicitly off, as in --watch=false. Such a flag asks for

@@ -19,6 +19,8 @@ type Rule struct {
 	flags   []string
 	name    string // the form's description, which completes "--flag has no effect"
 	applies func(*Line) bool
+	// changesOutcome makes a command that writes refuse the ignored flag, and not only warn of it.
+	changesOutcome bool
 }
 
 type ruleKind int
@@ -27,7 +29,6 @@ const (
 	ignoresFlags ruleKind = iota
 	readsOnlyFlags
 	allowsEmpty
-	warnsOfEmpty
 	inheritsFlags
 	runsProgram
 )
@@ -80,24 +81,30 @@ func (r Rule) Ignores(flags string) Rule {
 	return r
 }
 
+// refused is for a form in which the ignored flag would have changed what is written, or where, or by whom.
+func (r Rule) refused() Rule {
+	r.changesOutcome = true
+	return r
+}
+
 // NoLogin is for a command that reaches servers without a session.
 func NoLogin() Rule {
 	return When("here, because this command opens no session", func(*Line) bool { return true }).Ignores("auth")
 }
 
-// Zero declares a numeric flag for which 0 means "not given". The argument 'outcome' tells the user what happens
-// instead.
+// Zero declares a numeric flag for which 0 would mean "not given". A shell computes 0 from an unset variable, so a
+// command that writes refuses it. The argument 'outcome' says what happens without the flag.
 func Zero(flag, outcome string) Rule {
 	return When("if it is 0: "+outcome, func(l *Line) bool {
 		value := l.flags.Lookup(flag).Value.String()
 		return value == "0" || value == "0s"
-	}).Ignores(flag)
+	}).Ignores(flag).refused()
 }
 
 // ReplacedBy declares two flags that set the same thing. The flag named by 'earlier' is ignored if the flag named by
 // 'later' follows it on the command line.
 func ReplacedBy(later, earlier string) Rule {
-	return When("before --"+later, func(l *Line) bool { return l.follows(later, earlier) }).Ignores(earlier)
+	return When("before --"+later, func(l *Line) bool { return l.follows(later, earlier) }).Ignores(earlier).refused()
 }
 
 // Address declares that the arguments can name the servers, in which case --server is ignored. --cluster then still
@@ -109,12 +116,8 @@ func Address(applies func(*Line) bool) Rule {
 // AddressAt is Address for a command that takes the servers at one index of its arguments.
 func AddressAt(index int) Rule { return Address(func(l *Line) bool { return l.HasAddress(index) }) }
 
-// MayBeEmpty lists flags whose empty value needs no warning, because it has a meaning or is refused.
+// MayBeEmpty lists flags whose empty value has a meaning.
 func MayBeEmpty(flags string) Rule { return Rule{kind: allowsEmpty, flags: strings.Fields(flags)} }
-
-// WarnsOfEmpty turns on the warning about an empty --server or --cluster. It is for commands that package emptyname
-// does not check.
-func WarnsOfEmpty(flags string) Rule { return Rule{kind: warnsOfEmpty, flags: strings.Fields(flags)} }
 
 // Inherits lists connection flags that a command does not define itself, but obeys if they come before the command's
 // name on the command line.
@@ -126,7 +129,7 @@ func RunsProgram() Rule { return Rule{kind: runsProgram} }
 
 // commonForms apply to each command that has the flags.
 var commonForms = []Rule{
-	When("without --cert", lacksCertificate).Ignores("key"),
+	When("without --cert", lacksCertificate).Ignores("key").refused(),
 	When("with --server", namesTwoAddresses).Ignores("cluster"),
 	Without("quorum-cert").Ignores("quorum-key"),
 	ReplacedBy("json", "output"),
@@ -163,10 +166,4 @@ func (l *Line) declares(kind ruleKind, flag string) bool {
 func (l *Line) isInProgramArguments(u use) bool {
 	const pathAndProgram = 2
 	return u.argsBefore >= pathAndProgram && slices.ContainsFunc(l.rules, func(r Rule) bool { return r.kind == runsProgram })
-}
-
-// mayBeEmpty reports whether an empty value needs no warning from this package.
-func (l *Line) mayBeEmpty(flag string) bool {
-	checkedElsewhere := flag == "server" || flag == "cluster" // see package emptyname
-	return l.declares(allowsEmpty, flag) || checkedElsewhere && !l.declares(warnsOfEmpty, flag)
 }

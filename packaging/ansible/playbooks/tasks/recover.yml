@@ -50,15 +50,13 @@
   block:
     - name: Restore
       ansible.builtin.command:
-        argv: "{{ ['sh', '-s', 'restore', zk_saved, zabkeeper_id | string, zk_source[2]] + zk_restore_flags + zk_added_flags }}"
+        argv: "{{ ['sh', '-s', 'restore', zk_saved, zabkeeper_id | string, zk_source[2]] + zk_final_flags }}"
         stdin: "{{ lookup('ansible.builtin.file', 'restore.sh') }}"
       vars:
-        zk_added_flags: "{{ lookup('ansible.builtin.template', 'added_flags.j2') | from_yaml or [] }}"
+        zk_final_flags: "{{ lookup('ansible.builtin.template', 'added_flags.j2') | from_yaml or [] }}"
       register: zk_restore
       changed_when: true
 
     - name: Show what was restored
       ansible.builtin.debug:
-        msg: "{{ zk_restore.stdout_lines + zk_restore.stderr_lines | select('search', 'warning:') | reject('search', zk_own) | list }}"
-      vars:
-        zk_own: --(at|above) takes one value # added_flags.j2 repeats these flags, and keeps their meaning
+        msg: "{{ zk_restore.stdout_lines + zk_restore.stderr_lines | select('search', 'warning:') | list }}"

@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	"cmp"
+	"os"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/cli/internal/emptyname"
+	"github.com/zabkeeper/zabkeeper/internal/settings/envvars"
+)
+
+// NamedByFlags reports whether --server or --cluster has a value.
+func (f *Flags) NamedByFlags() bool { return f.server != "" || f.name != "" }
+
+// EmptyName returns an error if an unset variable may have chosen the cluster that Find returns for this address.
+// Package flagcheck finds the flags that are empty as a whole.
+func (f *Flags) EmptyName(address string) error {
+	p, err := f.namedProfile()
+	if err != nil {
+		return err
+	}
+	return f.emptyName(address, p)
+}
+
+func (f *Flags) emptyName(address string, p profile) error {
+	if strings.HasPrefix(address, "/") {
+		return cmp.Or(emptyname.InPath(address), f.emptyName("", p))
+	}
+	given := cmp.Or(address, f.server, p.Servers, envvars.Read().Servers)
+	if given == "" {
+		if _, isSet := os.LookupEnv("ZABKEEPER_SERVERS"); isSet {
+			return emptyname.Refusal("$ZABKEEPER_SERVERS")
+		}
+		return nil
+	}
+	if hosts, chroot, _ := strings.Cut(given, "/"); chroot == "" && f.AcceptsRootChroot {
+		given = hosts
+	}
+	return emptyname.InAddress(given)
+}

@@ -3,30 +3,18 @@ package server
 import (
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 )
 
 // This file warns of values to which other programs give a meaning, but which the server takes literally.
 
-// variableReference matches ${NAME}, also with a default as in ${NAME:-text}.
-var variableReference = regexp.MustCompile(`^\$\{.+\}$`)
-
-// unexpandedPasswords returns a warning for each password that looks like a reference to a variable.
-// The warnings do not quote it, because it works as a password.
+// unexpandedPasswords returns a warning for each token or password of a key store that looks like a reference to a
+// variable. The warnings do not quote it, because it is used as it is. For those of users, see placeholderWarnings.
 func unexpandedPasswords(c *config.Config) (warnings config.Problems) {
-	passwords := map[string]string{
-		"join_token":          c.JoinToken,
-		"sasl.super_password": c.SASL.SuperPassword,
-	}
-	for user, password := range c.SASL.Users {
-		passwords["sasl.users."+user] = password
-	}
-	for user, password := range c.SASL.OldPasswords {
-		passwords["sasl.old_passwords."+user] = password
-	}
+	passwords := map[string]string{"join_token": c.JoinToken}
 	for table, files := range map[string]*config.Certificates{
 		"tls":        &c.TLS.Certificates,
 		"server_tls": &c.ServerTLS.Certificates,
@@ -37,7 +25,7 @@ func unexpandedPasswords(c *config.Config) (warnings config.Problems) {
 		passwords[table+".trusted_password"] = files.TrustedPassword
 	}
 	for _, key := range slices.Sorted(maps.Keys(passwords)) {
-		if variableReference.MatchString(passwords[key]) {
+		if passwords[key] != "" && sasl.IsPlaceholder(passwords[key]) {
 			warnings = append(warnings, config.Problem{
 				Value: key,
 				What:  "this looks like a variable, but the server expands none, so that text itself is the password",

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/security/policy"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -34,18 +35,42 @@ func newDigest(algorithm string, current *policy.Current) (*digest, error) {
 	return d, nil
 }
 
-// Identify accepts all credentials except a null buffer, because a wrong password just gives another identity.
+// Identify accepts nearly all credentials, because a wrong password just gives another identity. It refuses a null
+// buffer, and the super user's password if that is a placeholder.
 func (d *digest) Identify(credentials []byte, _ *Connection) ([]tree.Identity, error) {
 	if credentials == nil {
 		return nil, fmt.Errorf("%w: digest: null", ErrRefused)
 	}
+	id := d.idOf(credentials)
+	ids := []tree.Identity{{Scheme: "digest", ID: id}}
+	if id != d.policy.Load().SuperDigest {
+		return ids, nil
+	}
+	if _, password, _ := strings.Cut(string(credentials), ":"); sasl.IsPlaceholder(password) {
+		return nil, fmt.Errorf("%w: digest: the super user's password is empty or an unexpanded variable; set a real one", ErrRefused)
+	}
+	return append(ids, tree.Super), nil
+}
+
+func (d *digest) idOf(credentials []byte) string {
 	h := d.newHash()
 	h.Write(credentials)
-	user, _, _ := strings.Cut(string(credentials), ":")
-	id := user + ":" + base64.StdEncoding.EncodeToString(h.Sum(nil))
-	ids := []tree.Identity{{Scheme: "digest", ID: id}}
-	if id == d.policy.Load().SuperDigest {
-		ids = append(ids, tree.Super)
+	return digestUser(string(credentials)) + ":" + base64.StdEncoding.EncodeToString(h.Sum(nil))
+}
+
+// digestUser returns the user's name in credentials, or in an id.
+func digestUser(text string) string {
+	user, _, _ := strings.Cut(text, ":")
+	return user
+}
+
+// IsPlaceholderDigest reports whether an id has a placeholder instead of a hash, or the hash of an empty password. The
+// hash of an unexpanded variable cannot be recognized before a client tries it.
+func IsPlaceholderDigest(algorithm, id string) bool {
+	user, hashed, isID := strings.Cut(id, ":")
+	d, err := newDigest(algorithm, nil)
+	if !isID || err != nil {
+		return false
 	}
-	return ids, nil
+	return sasl.IsPlaceholder(hashed) || id == d.idOf([]byte(user+":")) || id == d.idOf([]byte(user+":\n"))
 }

@@ -34,7 +34,7 @@ type DigestMD5 struct {
 	old        map[string]string // second passwords, accepted only for users who have a first one
 }
 
-// NewDigestMD5 returns DIGEST-MD5 for the given users and their passwords.
+// NewDigestMD5 returns DIGEST-MD5 for the given users and their passwords. A placeholder admits nobody.
 func NewDigestMD5(passwords map[string]string) *DigestMD5 {
 	return &DigestMD5{realm: digestRealm, uri: digestURI, passwords: passwords}
 }
@@ -185,6 +185,10 @@ func (s *digestServer) verify(token []byte) ([]byte, error) {
 	}
 	if !known || !isCurrent && !isOld {
 		return nil, fmt.Errorf("%w: wrong password or unknown user %q", ErrRefused, directives["username"])
+	}
+	// Servers keep their passwords, because refusing one would stop the cluster.
+	if s.mechanism.realm == digestRealm && IsPlaceholder(current.password) {
+		return nil, fmt.Errorf("%w: the password of %q is empty or an unexpanded variable; set a real one", ErrRefused, current.user)
 	}
 	s.user, s.password = current.user, current.password
 	return []byte("rspauth=" + current.response("")), nil

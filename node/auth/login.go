@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -8,6 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
+
+var errRemovedDuringLogin = errors.New("the user was removed during the login")
 
 // saslScheme registers sasl as a scheme. Its identities come from sasl requests, never from auth requests.
 type saslScheme struct{}
@@ -59,6 +62,9 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 		}
 	}
 	reply, err := l.conversation.Respond(token)
+	if err == nil && p.Policy().Passwords.Lacks(l.conversation) {
+		err = errRemovedDuringLogin
+	}
 	if err != nil {
 		l.failed = true
 		if p.opt.KeepRefused && !p.Requires("sasl") {

@@ -289,6 +289,20 @@ func TestLogNamesUsersOfOldPasswords(t *testing.T) {
 	}
 }
 
+func TestReloadDisconnectsOnlyRemovedUsers(t *testing.T) {
+	srv := newSharedServer(t)
+	removed, changed, anonymous := srv.loggedInAs("a", "pw"), srv.loggedInAs("b", "pw"), srv.connected()
+	srv.policy.Store(&policy.Policy{Passwords: sasl.NewDigestMD5(map[string]string{"b": "new"})})
+	require.Len(t, srv.logged("has removed its user"), 1)
+	require.True(t, removed.writeClosed)
+	changed.expect(wire.OpSetData, set("/t/b"), wire.OK)
+
+	srv.policy.Store(new(policy.Policy))
+	srv.logged("")
+	require.True(t, changed.writeClosed, "the last user was removed")
+	require.False(t, anonymous.writeClosed)
+}
+
 func TestLongMessagesHideNamesInsideRules(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "a"))

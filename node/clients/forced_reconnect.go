@@ -57,18 +57,24 @@ func (s *Service) reconnectRefusedClients() {
 }
 
 // applyReloadedPolicy acts on a reload of the users, passwords and access rules, if there was one. It logs the clients
-// with outdated passwords, and disconnects the clients that were refused something by earlier rules. The caller holds
-// no lock.
+// with outdated passwords, and disconnects removed users, and the clients that were refused something by earlier
+// rules. The caller holds no lock.
 func (s *Service) applyReloadedPolicy() {
 	current := s.opt.Auth.Policy()
 	if current == s.policy {
 		return
 	}
+	before := s.policy
 	s.policy = current
 	s.log.ForgetNotices()
 	for _, c := range s.conns.All() {
 		c.mu.Lock()
-		if c.stage < flushing {
+		switch {
+		case c.stage >= flushing:
+		case c.client.Revoked(before, current):
+			c.client.Refuse(clientlog.LoginRevoked, clientlog.Details{})
+			c.closeWhenSent()
+		default:
 			c.client.ReportPassword()
 			if c.client.RefusedByOtherRules(current.Rules) {
 				c.client.Refuse(clientlog.RulesChanged, clientlog.Details{})

@@ -79,6 +79,20 @@ func (d *DigestMD5) Outdated(login Conversation) (outdated, accepted bool) {
 	return !known || password != s.password, known && hasOld && old == s.password
 }
 
+// Lacks reports whether a completed login used a password of a user whom d does not have. The login may belong to any
+// mechanism. Both d and the login may be nil.
+func (d *DigestMD5) Lacks(login Conversation) bool {
+	s, is := login.(*digestServer)
+	if !is || s.phase != digestComplete {
+		return false
+	}
+	if d == nil {
+		return true
+	}
+	_, known := d.passwords[s.user]
+	return !known
+}
+
 // Takes returns true: DIGEST-MD5 begins with the server's challenge, whatever the client's
 // first token is.
 func (*DigestMD5) Takes([]byte) bool { return true }

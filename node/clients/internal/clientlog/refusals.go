@@ -72,6 +72,7 @@ var (
 	}
 	AdminLoginFailed = &Refusal{message: "a client of the admin commands could not log in"}
 	NotAdmitted      = &Refusal{message: "a client was refused: %s"}
+	LoginRevoked     = &Refusal{message: "a client was disconnected, because a reload has removed its user, or its rights as a super user"}
 	RulesChanged     = &Refusal{message: "a client was disconnected, so that it asks again for what the earlier access rules have refused"}
 )
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/security/policy"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
@@ -149,6 +150,11 @@ func (c *Client) Operate(scheme string, credentials []byte, probing bool) error 
 		_ = c.authorizer.logRefusal(refusal, c.remote)
 	}
 	return refusal
+}
+
+// Revoked reports whether a change of the policy has taken the client's login away; see auth.Revoked.
+func (c *Client) Revoked(before, now *policy.Policy) bool {
+	return auth.Revoked(before, now, &c.sasl, c.list)
 }
 
 // ReportPassword logs a client that has logged in with another password than its user's current one.

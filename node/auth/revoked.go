@@ -1,0 +1,31 @@
+package auth
+
+import (
+	"slices"
+
+	"github.com/zabkeeper/zabkeeper/internal/security/policy"
+	"github.com/zabkeeper/zabkeeper/tree"
+)
+
+// Revoked reports whether a change of the policy has removed a client's user, or has ended its role as a super user. A
+// changed password revokes nothing, because the user's programs need time to get the new one.
+func Revoked(before, now *policy.Policy, login *Login, ids []tree.Identity) bool {
+	if now.Passwords.Lacks(login.conversation) {
+		return true
+	}
+	isDemoted := func(id tree.Identity) bool { return namesSuperUser(before, id) && !namesSuperUser(now, id) }
+	return IsSuper(ids) && slices.ContainsFunc(ids, isDemoted)
+}
+
+// namesSuperUser reports whether an identity has the name of a super user, whatever its password.
+func namesSuperUser(p *policy.Policy, id tree.Identity) bool {
+	switch id.Scheme {
+	case "sasl", tree.SchemeAnyUser:
+		return slices.Contains(p.SASLSuperUsers, id.ID)
+	case "x509":
+		return id.ID == p.SuperSubject
+	case "digest":
+		return p.SuperDigest != "" && digestUser(id.ID) == digestUser(p.SuperDigest)
+	}
+	return false
+}

@@ -18,7 +18,9 @@ type Forbidden struct {
 // CheckAccess checks a client's well-formed write against the access rules, and returns the first step that the guard
 // refuses, or nil. The guard records the refusal, including whether it came only from a dry-run rule. If it came only
 // from such a rule, Index is not set. The guard must not hold an earlier refusal. Apply itself never consults a guard.
-func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden {
+//
+// The function 'exists' looks for a znode. It is called only if CreatesParents is true for the write.
+func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte, exists func(path []byte) bool) *Forbidden {
 	// The steps are decoded here into a local variable, because Transaction.Steps would allocate one on the heap.
 	var step Step
 	var forbidden Forbidden
@@ -31,7 +33,7 @@ func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden 
 		m := wire.NewMultiReader(body)
 		for op, more := m.Next(); more; op, more = m.Next() {
 			step.decodeInMulti(&m.Reader, op)
-			if !guard.Allows(step.Path, step.needAt(int(index))) {
+			if !guard.Allows(step.Path, step.needAt(int(index))) || !step.mayCreateParents(guard, exists) {
 				forbidden.Index = index
 				break
 			}
@@ -40,13 +42,37 @@ func CheckAccess(guard *access.Guard, code wire.OpCode, body []byte) *Forbidden 
 	case accessRead, accessWrite, accessCreate, accessControl:
 		r := wire.NewReader(body)
 		step.decode(&r, code)
-		guard.Allows(step.Path, step.needAt(0))
+		allowed := guard.Allows(step.Path, step.needAt(0))
 		forbidden.MayExist = guard.ExcusesExisting()
+		if allowed {
+			step.mayCreateParents(guard, exists)
+		}
 	}
 	if !guard.Refused() {
 		return nil
 	}
 	return new(forbidden)
+}
+
+// mayCreateParents checks each parent that the step would create against that parent's own rule.
+func (s *Step) mayCreateParents(guard *access.Guard, exists func(path []byte) bool) bool {
+	return s.Op != wire.OpCreateParents || guard.AllowsParents(s.Path, exists)
+}
+
+// CreatesParents reports whether a request, which may be malformed, has a step that creates missing parents.
+func CreatesParents(code wire.OpCode, body []byte) bool {
+	if code != wire.OpMulti {
+		return code == wire.OpCreateParents
+	}
+	var step Step
+	m := wire.NewMultiReader(body)
+	for op, more := m.Next(); more; op, more = m.Next() {
+		if op == wire.OpCreateParents {
+			return true
+		}
+		step.decodeInMulti(&m.Reader, op)
+	}
+	return false
 }
 
 // stepSet has one bit for each of the first 64 steps of a transaction.

@@ -29,7 +29,7 @@ func TestEveryStepAsksTheAccessRules(t *testing.T) {
 func TestCheckAccessDoesNotAllocate(t *testing.T) {
 	outsider := access.New([]access.Rule{{Path: "/a"}}).Guard(nil)
 	body := (&wire.SetDataRequest{Path: []byte("/open")}).Append(nil)
-	if n := testing.AllocsPerRun(10, func() { CheckAccess(outsider, wire.OpSetData, body) }); n > 0 {
+	if n := testing.AllocsPerRun(10, func() { CheckAccess(outsider, wire.OpSetData, body, nil) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
@@ -41,14 +41,14 @@ func TestCheckAccessFindsTheStep(t *testing.T) {
 		multi = wire.MultiHeader{Type: wire.OpCheck, Err: -1}.Append(multi)
 		multi = (&wire.PathVersionRequest{Path: []byte(path)}).Append(multi)
 	}
-	if f := CheckAccess(outsider, wire.OpMulti, wire.AppendMultiEnd(multi)); f == nil || f.Index != 1 {
+	if f := CheckAccess(outsider, wire.OpMulti, wire.AppendMultiEnd(multi), nil); f == nil || f.Index != 1 {
 		t.Errorf("got %+v", f)
 	}
 }
 
 func TestCheckAccessRefusesReconfig(t *testing.T) {
 	outsider := access.New([]access.Rule{{Path: "/a"}}).Guard(nil)
-	if CheckAccess(outsider, wire.OpReconfig, (&wire.ReconfigRequest{}).Append(nil)) == nil {
+	if CheckAccess(outsider, wire.OpReconfig, (&wire.ReconfigRequest{}).Append(nil), nil) == nil {
 		t.Error("any client may change the members")
 	}
 }

@@ -303,6 +303,31 @@ func TestReloadDisconnectsOnlyRemovedUsers(t *testing.T) {
 	require.False(t, anonymous.writeClosed)
 }
 
+func TestCreateParentsStopsAtTheClientsRule(t *testing.T) {
+	srv := newSharedServer(t)
+	srv.setRules(ruleFor("/", "b"), ruleFor("/teams/a", "a"), ruleFor("/t/new", "a"))
+	withParents := func(path string) []byte { return append(create(path, 0), make([]byte, 8)...) }
+	inMulti := func(path string) []byte {
+		return wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpCreateParents), withParents(path)...))
+	}
+	a := srv.loggedInAs("a", "pw")
+	a.expect(wire.OpCreateParents, withParents("/teams/a/x"), wire.ErrNoAuth)
+	a.write(1, wire.OpMulti, inMulti("/teams/a/x"))
+	srv.settle()
+	a.replies()
+	require.False(t, srv.service.exists([]byte("/teams")))
+
+	// The write before it begins a step that does not lock the state.
+	a.write(1, wire.OpCreate, create("/t/new", 0))
+	a.write(2, wire.OpCreateParents, withParents("/t/new/x/y"))
+	srv.settle()
+	require.Equal(t, []string{"1:0", "2:0"}, a.replies())
+
+	srv.loggedInAs("b", "pw").expect(wire.OpCreate, create("/teams", 0), wire.OK)
+	a.expect(wire.OpMulti, inMulti("/teams/a/x"), wire.OK)
+	require.True(t, srv.service.exists([]byte("/teams/a/x")))
+}
+
 func TestLongMessagesHideNamesInsideRules(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "a"))

@@ -94,7 +94,7 @@ func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
 		c.pause(reason)
 		return false, false
 	}
-	return true, c.queue.Len() == 0 && readsState(payload)
+	return true, c.queue.Len() == 0 && readsState(payload) || c.checksParents(payload)
 }
 
 // readsState reports whether a request needs the state's read lock. The caller need only check the first request of a
@@ -129,6 +129,9 @@ func (c *Conn) requests() worker.State {
 		}
 		if n > 0 && c.s.writes.OverLimit() && !readsState(payload) {
 			return worker.Again // begin a new step, because prepare must decide whether this write has to wait
+		}
+		if n > 0 && !c.stateLocked && c.checksParents(payload) {
+			return worker.Again // begin a new step, which locks the state
 		}
 		if !ok {
 			c.dialect.RefuseFrame(c.in.Bytes(), true)

@@ -54,7 +54,7 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 		}
 	}
 	if r.Code == wire.OK {
-		r.Forbidden = c.client.CheckWrite(r.Op, body)
+		r.Forbidden = c.client.CheckWrite(r.Op, body, c.parentExists)
 	}
 	if r.Forbidden.Enforced() {
 		r.Code = wire.ErrNoAuth
@@ -77,6 +77,16 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 	r.Body = slices.Clone(body)
 	c.enqueue(r)
 }
+
+// checksParents reports whether the access rules must know which parents of a write's znodes exist. mu is held.
+func (c *Conn) checksParents(payload []byte) bool {
+	return c.client.Rules() != nil && len(payload) >= wire.RequestHeaderBytes &&
+		tree.CreatesParents(pipeline.OpOf(payload), payload[wire.RequestHeaderBytes:])
+}
+
+// parentExists looks for a znode on behalf of the access rules. The state is locked, unless the first rules were loaded
+// after checksParents; all parents then count as missing. mu is held.
+func (c *Conn) parentExists(path []byte) bool { return c.stateLocked && c.s.exists(path) }
 
 // encodeNext encodes the queued writes that may be submitted now. mu is held.
 func (c *Conn) encodeNext() {

@@ -60,6 +60,28 @@ func (r *Rules) Guard(ids []Identity) *Guard {
 // Allows reports whether the rules in force let the client do something. The nearest rule at or above the path decides.
 func (g *Guard) Allows(path []byte, need Need) bool { return g == nil || g.allows(path, need) }
 
+// AllowsParents is like Allows, for creating the ancestors of a path that do not exist. The client must be allowed to
+// create the path itself.
+func (g *Guard) AllowsParents(path []byte, exists func(path []byte) bool) bool {
+	if g == nil {
+		return true
+	}
+	// An ancestor that is longer than the path of every rule has the same nearest rule as the path itself.
+	longest := max(g.enforced.longestPath(), g.withDryRuns.longestPath())
+	for end := min(len(path)-1, longest); end > 0; end-- {
+		if path[end] != '/' {
+			continue
+		}
+		if exists(path[:end]) {
+			return true
+		}
+		if !g.allows(path[:end], Create) {
+			return false
+		}
+	}
+	return true
+}
+
 // Forbids is the opposite of Allows, but records no refusal.
 func (g *Guard) Forbids(path []byte, need Need) bool {
 	return g != nil && g.enforced.table != nil && g.enforced.refuses(&g.client, path, need) != nil

@@ -57,6 +57,14 @@ func (t *table) add(rule *Rule) {
 	t.hasPathOfLength[len(rule.Path)] = true
 }
 
+// longestPath returns the length of the longest path of a rule. t may be nil.
+func (t *table) longestPath() int {
+	if t == nil {
+		return 0
+	}
+	return len(t.hasPathOfLength) - 1
+}
+
 // nearest returns the rule at or above a path, or nil. The path need not be valid.
 func (t *table) nearest(path []byte) *Rule {
 	for end := min(len(path), len(t.hasPathOfLength)); end > 1; end-- {

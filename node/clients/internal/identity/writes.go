@@ -33,8 +33,9 @@ func (f *Forbidden) MayExist() bool { return f.mayExist }
 
 // CheckWrite applies the access rules to a well-formed write. It returns nil if the write simply proceeds: either no
 // rule objects, or only a dry-run rule does and its objection does not depend on the tree. It logs a refusal at once,
-// unless the outcome depends on whether the znode exists; Resolve then logs it.
-func (c *Client) CheckWrite(code wire.OpCode, body []byte) *Forbidden {
+// unless the outcome depends on whether the znode exists; Resolve then logs it. For the function 'exists', see
+// tree.CheckAccess.
+func (c *Client) CheckWrite(code wire.OpCode, body []byte, exists func(path []byte) bool) *Forbidden {
 	guard := c.Guard()
 	if guard == nil {
 		return nil
@@ -43,7 +44,7 @@ func (c *Client) CheckWrite(code wire.OpCode, body []byte) *Forbidden {
 	if ManagesMembers(op, body) && c.May(auth.Manage) {
 		return nil
 	}
-	step := tree.CheckAccess(guard, code, body)
+	step := tree.CheckAccess(guard, code, body, exists)
 	if step == nil {
 		return nil
 	}

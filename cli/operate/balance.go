@@ -33,7 +33,7 @@ type balanceFlags struct {
 	expect, clientsMax           int
 	proxy, keep, encrypt, remote bool
 	jaas                         string
-	pipeline                     bool
+	pipeline, remoteDrain        bool
 }
 
 func newBalanceCommand(env *cluster.Environment) *cobra.Command {
@@ -59,7 +59,7 @@ and they all get the identity of --cert. Without it, --ca and --cert are only fo
 health checks.
 
 With --status, an HTTP server shows who leads and how many clients each server has. It
-also has metrics for Prometheus, and drains servers:
+also has metrics for Prometheus, and drains servers for requests from this machine:
 
   curl ADDRESS/                            status; also /status.json, /leader, /health, /metrics
   curl -X POST ADDRESS/servers/2/drain     move the clients of server 2 to other servers
@@ -80,7 +80,8 @@ also has metrics for Prometheus, and drains servers:
 	}
 	cmd.Flags().StringVar(&f.nodes, "nodes", "", "node table")
 	cmd.Flags().StringVar(&f.listen, "listen", "127.0.0.1:"+client.DefaultPort, "address for clients")
-	cmd.Flags().StringVar(&f.status, "status", "", "HTTP address for status, metrics and draining; keep it private")
+	cmd.Flags().StringVar(&f.status, "status", "", "HTTP address for status, metrics and draining")
+	cmd.Flags().BoolVar(&f.remoteDrain, "allow-remote-drain", false, "let every machine that reaches --status drain servers")
 	cmd.Flags().IntVar(&f.expect, "expect", 0, "accept clients when this many servers are up (default: a majority)")
 	cmd.Flags().IntVar(&f.clientsMax, "clients-max", 10_000, "maximum number of connections")
 	cmd.Flags().BoolVar(&f.proxy, "proxy-protocol", false,
@@ -98,6 +99,7 @@ also has metrics for Prometheus, and drains servers:
 	cmd.MarkFlagsMutuallyExclusive("encrypt", "proxy-protocol")
 	flagcheck.Declare(cmd,
 		flagcheck.NoLogin(),
+		flagcheck.Without("status").Ignores("allow-remote-drain"),
 		flagcheck.With("nodes").Ignores("server"),
 	)
 	return cmd
@@ -233,6 +235,7 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 		KeepConnections: f.keep,
 		PipelineWrites:  f.pipeline,
 		Encrypt:         f.encrypt,
+		RemoteDrain:     f.remoteDrain,
 	}
 	if f.nodes == "" {
 		// A sidecar often inherits the variable of its application, which applies the chroot itself.

@@ -38,6 +38,8 @@ type Options struct {
 	// HasZero is set if Servers come from a node table that has a server 0. The HTTP routes then accept 0 as a server
 	// number.
 	HasZero bool
+	// RemoteDrain lets other machines drain servers through Handler.
+	RemoteDrain bool
 	// Follow makes the balancer follow the cluster's membership: servers that join get
 	// clients, and clients of servers that leave move to others. Without it, the balancer
 	// only uses Servers. ConfigVersion is the version of the configuration that Servers

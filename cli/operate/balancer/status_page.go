@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
+	"net/netip"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -35,9 +37,8 @@ const (
 //	POST /servers/N/drain     move the clients away from server N; returns when it has none
 //	POST /servers/N/undrain   let server N get clients again
 //
-// It has no access control, so only operators should be able to reach its address. It
-// rejects cross-origin requests, so that other sites cannot drain a server through an
-// operator's browser.
+// It has no logins, and monitoring must reach it, so only clients on this machine may drain, unless Options.RemoteDrain is
+// set. It rejects cross-origin requests, so that other sites cannot drain a server through an operator's browser.
 func (b *Balancer) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", b.serveStatus)
@@ -117,6 +118,11 @@ func (b *Balancer) serveHealth(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (b *Balancer) serveDrain(w http.ResponseWriter, r *http.Request) {
+	if from, _ := netip.ParseAddrPort(r.RemoteAddr); !b.o.RemoteDrain && !isLocal(from.Addr(), r) {
+		http.Error(w, "only this machine may drain servers; send the request there, or start the balancer with --allow-remote-drain",
+			http.StatusForbidden)
+		return
+	}
 	typed, err := strconv.ParseUint(r.PathValue("id"), 10, 32)
 	if err == nil {
 		b.mu.Lock()
@@ -138,6 +144,12 @@ func (b *Balancer) serveDrain(w http.ResponseWriter, r *http.Request) {
 	default:
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	}
+}
+
+// isLocal reports whether a request comes from loopback, or from the address at which it has arrived.
+func isLocal(from netip.Addr, r *http.Request) bool {
+	own, known := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	return from.IsLoopback() || known && own.AddrPort().Addr().Unmap() == from.Unmap()
 }
 
 // Describe implements prometheus.Collector.

@@ -23,6 +23,7 @@ func (saslScheme) Identify([]byte, *Connection) ([]tree.Identity, error) {
 // Login is the SASL conversation of one connection. The zero value is ready to use.
 type Login struct {
 	conversation sasl.Conversation
+	ofPolicy     bool // the conversation checks a password of the policy, not one of Options.Mechanisms
 	failed       bool
 	identified   bool // RespondFrom has returned the identities
 }
@@ -56,13 +57,14 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 			return nil, nil, fmt.Errorf("%w: sasl: the token does not belong to a supported mechanism", ErrRefused)
 		}
 		l.conversation = mechanisms[i].Begin()
+		l.ofPolicy = i >= len(p.opt.Mechanisms)
 		if checker, ok := l.conversation.(sasl.AddressChecker); ok {
 			address, _ := netip.ParseAddr(from.Address) // the zero value stands for an unknown one
 			checker.SetAddress(address)
 		}
 	}
 	reply, err := l.conversation.Respond(token)
-	if err == nil && p.Policy().Passwords.Lacks(l.conversation) {
+	if err == nil && l.isRemovedFrom(p.Policy()) {
 		err = errRemovedDuringLogin
 	}
 	if err != nil {

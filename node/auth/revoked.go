@@ -10,11 +10,15 @@ import (
 // Revoked reports whether a change of the policy has removed a client's user, or has ended its role as a super user. A
 // changed password revokes nothing, because the user's programs need time to get the new one.
 func Revoked(before, now *policy.Policy, login *Login, ids []tree.Identity) bool {
-	if now.Passwords.Lacks(login.conversation) {
+	if login.isRemovedFrom(now) {
 		return true
 	}
 	isDemoted := func(id tree.Identity) bool { return namesSuperUser(before, id) && !namesSuperUser(now, id) }
 	return IsSuper(ids) && slices.ContainsFunc(ids, isDemoted)
+}
+
+func (l *Login) isRemovedFrom(p *policy.Policy) bool {
+	return l.ofPolicy && p.Passwords.Lacks(l.conversation)
 }
 
 // namesSuperUser reports whether an identity has the name of a super user, whatever its password.

@@ -20,8 +20,8 @@ func TestEndlessFiles(t *testing.T) {
 	for name, text := range map[string]string{
 		"jaas.toml":        "[sasl]\njaas_file = '/dev/zero'",
 		"keytab.toml":      "[sasl]\nkeytab = '/dev/zero'\nprincipal = 'a@B'",
-		"certificate.toml": "[tls]\nunified = true\ncertificate = '/dev/zero'",
-		"password.toml":    "[tls]\nunified = true\ncertificate = '/dev/null'\npassword_file = '/dev/zero'",
+		"certificate.toml": "[tls]\nunified = true\nclients = 'none'\ncertificate = '/dev/zero'",
+		"password.toml":    "[tls]\nunified = true\nclients = 'none'\ncertificate = '/dev/null'\npassword_file = '/dev/zero'",
 	} {
 		file := filepath.Join(dir, name)
 		require.NoError(t, os.WriteFile(file, []byte("data = '"+dir+"/data'\nclient_address = '127.0.0.1:0'\n"+text), 0o600))

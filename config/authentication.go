@@ -122,12 +122,12 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 		}
 	}
 	for _, scheme := range c.EnforceAuth {
-		what, fix := "unknown authentication scheme", "use one of "+strings.Join(schemes, ", ")
+		what, fix := "unknown authentication scheme", "use sasl or x509"
 		switch scheme {
 		case "sasl":
 			what, fix = "sasl is enforced, but there are no users", "set sasl.users or sasl.jaas_file"
 		case "digest":
-			what, fix = "digest is enforced but not enabled", "set digest_enabled"
+			what, fix = "digest is enforced but not enabled", "use sasl or x509"
 		case "x509":
 			what, fix = "x509 is enforced but not enabled", "set x509.enabled"
 		case "ensemble":
@@ -156,6 +156,16 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 	}
 	if c.X509.SuperUser != "" && !strings.Contains(c.X509.SuperUser, "=") {
 		add("x509.super_user", c.X509.SuperUser, "not the subject of a certificate", `write it like "CN=admin,O=example"`)
+	}
+}
+
+// checkEnforcedSchemes reports schemes that refuse nobody. It is only for TOML files, because ZooKeeper accepts them.
+func (c *Config) checkEnforcedSchemes(file string, line func(key string) int, p *Problems) {
+	admitsAll := map[string]string{"ip": "every client has an address", "digest": "any client can make up a password"}
+	for _, scheme := range c.EnforceAuth {
+		if why := admitsAll[scheme]; why != "" {
+			p.add(file, line("enforce_auth"), scheme, "this scheme keeps no one out, because "+why, "enforce only sasl or x509")
+		}
 	}
 }
 

@@ -51,7 +51,7 @@ func TestAuthenticationInTOML(t *testing.T) {
 func TestAuthenticationMistakesInTOML(t *testing.T) {
 	for _, test := range []struct{ text, want string }{
 		{"id = 1\nenforce_auth = [\"nonesuch\"]",
-			`f:2: "nonesuch": unknown authentication scheme; use one of ip, digest`},
+			`f:2: "nonesuch": unknown authentication scheme; use sasl or x509`},
 		{"enforce_auth = [\"sasl\"]",
 			`f:1: "sasl": sasl is enforced, but there are no users; set sasl.users or sasl.jaas_file`},
 		{"enforce_auth = [\"x509\"]", `f:1: "x509": x509 is enforced but not enabled; set x509.enabled`},
@@ -130,7 +130,7 @@ func TestAuthenticationMistakesInZooCfg(t *testing.T) {
 		{"enforce.auth.enabled=true\n",
 			`z:3: "enforce.auth.enabled=true": authentication is enforced without a scheme; write enforce.auth`},
 		{"enforce.auth.enabled=true\nenforce.auth.schemes=digest,nonesuch\n",
-			`z:4: "nonesuch": unknown authentication scheme; use one of ip, digest`},
+			`z:4: "nonesuch": unknown authentication scheme; use sasl or x509`},
 		{"sessionRequireClientSASLAuth=true\n",
 			`z:3: "sessionRequireClientSASLAuth=true": SASL is required, but there are no users`},
 		{"java.security.auth.login.config=none.conf\n",

@@ -3,6 +3,7 @@ package config
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -113,5 +114,33 @@ func TestJavasSwitchForRevocationGetsAWarning(t *testing.T) {
 		z.collectFlags([]property{{key: "-Dcom.sun.net.ssl.checkRevocation", value: value}})
 		z.warnOfRevocation()
 		require.Len(t, z.warnings, want)
+	}
+}
+
+func TestSettingsThatWouldAdmitAnyoneAreRefused(t *testing.T) {
+	const own = "certificate = 'own.pem'\n"
+	for text, mistake := range map[string]string{
+		"[tls]\nrequired = true\n" + own:                     "tls.trusted",
+		"[tls]\naddress = ':2281'\nclients = 'want'\n" + own: "tls.trusted",
+		"[tls]\nrequired = true\nclients = 'none'\n" + own:   "",
+		"[tls]\nrequired = true\ntrusted = 'ca.pem'\n" + own: "",
+		"[tls]\n" + own:                                             "",
+		"[server_tls]\nenabled = true\n" + own:                      "server_tls.trusted",
+		"[server_tls]\nenabled = true\nsecret_file = 'secret'":      "",
+		"[admin_tls]\naddress = ':1'\n" + own:                       "",
+		"[admin_tls]\naddress = ':1'\nclients = 'need'\n" + own:     "admin_tls.trusted",
+		"http_tls = {address = ':1', clients = 'want'}\ntls." + own: "tls.trusted",
+		"enforce_auth = ['digest']":                                 "digest",
+		"enforce_auth = ['x509', 'ip']\nx509.enabled = true":        "ip",
+		"enforce_auth = ['x509']\nx509.enabled = true":              "",
+	} {
+		file := filepath.Join(t.TempDir(), "server.toml")
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		_, err := Load(file)
+		if mistake == "" {
+			require.NoError(t, err, text)
+		} else {
+			require.ErrorContains(t, err, strconv.Quote(mistake), text)
+		}
 	}
 }

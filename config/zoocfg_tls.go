@@ -32,7 +32,7 @@ func (z *zooCfg) finishTLS(read func(string) ([]byte, error)) {
 	}
 	if clientTLS.Unified && clientTLS.Address == "" && clientTLS.Certificate == "" {
 		z.warn(z.values["client.portUnification"].property, "no effect without a certificate", "write ssl.keyStore.location=FILE")
-		clientTLS.Unified = false
+		clientTLS.Unified, clientTLS.UnifiedIgnored = false, true
 	}
 	if len(z.table.Rows) == 0 { // there are no other servers
 		z.config.ServerTLS.Enabled, z.config.ServerTLS.Unified = false, false

@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"context"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/top"
@@ -39,9 +40,18 @@ func (n *Node) untilStopped(f func(context.Context)) {
 	f(ctx)
 }
 
+// healthWords are the four-letter words of probes, load balancers and 'zabkeeper status'. They show no znodes and no
+// clients, so they need no TLS where only some clients do.
+var healthWords = []string{"ruok", "srvr", "isro", "mntr", "self", "roll"}
+
 // answerWord answers a four-letter word; see clients.Options.Word. A complete "oper" request for top, which may contain a
 // login, goes to n.top. The monitor answers everything else.
 func (n *Node) answerWord(c *clients.Conn, word string, rest []byte) (reply string, more int) {
+	if word != "oper" && !slices.Contains(healthWords, word) { // oper has refusals of its own
+		if refusal := c.MayNotConnect(); refusal != nil {
+			return "refused: " + refusal.Cause + "\n", 0
+		}
+	}
 	request, isTop := bytes.CutPrefix(rest, []byte(" "+top.Command+" "))
 	request, _, complete := bytes.Cut(request, []byte("\n"))
 	if word != "oper" || !isTop || !complete {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,6 +27,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // newCertManager creates a certificate for servers on loopback and for clients, and returns a Manager for all of
@@ -314,4 +316,45 @@ func TestOnlyFailedHandshakesCount(t *testing.T) {
 		t.Fatal("a client trusts a CA that it does not know")
 	}
 	processes.Eventually(t, "a client that refuses the certificate counts", func() bool { return failures.Load() == 1 })
+}
+
+// TestOtherMachinesNeedTLS lets the marker of the load balancer stand for another machine.
+func TestOtherMachinesNeedTLS(t *testing.T) {
+	t.Parallel()
+	certs := newCertManager(t, nil)
+	n := newCluster(t, 1, func(o *Options) {
+		o.TLS = TLS{Config: certs.Server(), RequiredRemotely: true}
+		o.FourLetterWords = []string{"*"}
+	}).nodes[0]
+	address := n.ClientAddr().String()
+	routed := func(dial client.Dialer) client.Dialer {
+		return func(ctx context.Context, network, address string) (net.Conn, error) {
+			nc, err := dial(ctx, network, address)
+			if err == nil {
+				_, err = io.WriteString(nc, wire.Routed)
+			}
+			return nc, err
+		}
+	}
+	plain := new(net.Dialer).DialContext
+	for _, dial := range []client.Dialer{plain, certs.Dial, routed(certs.Dial)} {
+		_, _, err := processes.Connect(t, client.Options{Servers: []string{address}, Dialer: dial}).Get(t.Context(), "/")
+		require.NoError(t, err)
+	}
+	connect := (&wire.ConnectRequest{TimeoutMs: 10_000, Password: make([]byte, 16)}).Append(nil)
+	for request, want := range map[string]string{
+		string(append(wire.AppendInt(nil, int32(len(connect))), connect...)): "^$",
+		"ruok": "^imok", "dump": "^refused: .*must use TLS", "cons": "^refused: ",
+	} {
+		reply, _ := client.Ask(t.Context(), routed(plain), address, request)
+		require.Regexp(t, want, reply)
+	}
+
+	ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP("192.0.2.9"), Port: 8080})
+	for from, want := range map[string]error{"192.0.2.1:5": auth.ErrPlain, "192.0.2.9:5": nil} {
+		r := httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil)
+		r.RemoteAddr = from
+		_, err := n.AdmitWebClient(r)
+		require.ErrorIs(t, err, want, from)
+	}
 }

@@ -65,7 +65,7 @@ func (n *Node) overHTTP(r *http.Request) auth.Connection {
 		}
 		all = append(all, p)
 	}
-	add(n.ClientAddr(), n.opt.TLS.Config != nil && n.opt.TLS.Required)
+	add(n.ClientAddr(), n.opt.TLS.Config != nil && (n.opt.TLS.Required || n.opt.TLS.RequiredRemotely && !from.IsLocal()))
 	if at := n.SecureAddr(); at != nil {
 		add(at, true)
 	}

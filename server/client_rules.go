@@ -14,7 +14,7 @@ import (
 // clientRules returns the TLS, mTLS and logins that a server requires of clients on other machines.
 func clientRules(c *config.Config) wire.ClientRules {
 	host, _, _ := net.SplitHostPort(c.ClientAddress)
-	onlyTLS := c.TLS.Required || c.TLS.Address != "" && (host == "localhost" || net.ParseIP(host).IsLoopback())
+	onlyTLS := c.TLS.DemandedOfOthers() || c.TLS.Address != "" && (host == "localhost" || net.ParseIP(host).IsLoopback())
 	return wire.ClientRules{TLS: onlyTLS, Certificate: onlyTLS && c.TLS.Clients == "need", Logins: c.EnforceAuth}
 }
 

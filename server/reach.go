@@ -9,7 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
-// Reach returns how programs on a server's machine reach its client port. The options are nil unless that port accepts only TLS.
+// Reach returns how programs on a server's machine reach its client port. The options are nil unless that port
+// demands TLS of other machines, because the programs also connect to the other servers.
 func (p *Plan) Reach() (address string, encryption *certificates.Options, err error) {
 	address = p.clientAddress()
 	host, port, _ := net.SplitHostPort(address)
@@ -29,7 +30,7 @@ func (p *Plan) Reach() (address string, encryption *certificates.Options, err er
 // the row, and a client that does reach it may get no admin rights.
 func (p *Plan) needsOwnHost() bool {
 	own := p.own()
-	if own == nil || isWildcard(own.Host) || !p.Config.TLS.Required {
+	if own == nil || isWildcard(own.Host) || !p.Config.TLS.DemandedOfOthers() {
 		return false
 	}
 	files := &p.Config.TLS.Certificates
@@ -43,7 +44,7 @@ func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUns
 // needs none. It decides by the server's own settings, because all servers of a cluster should have the same rules for
 // clients.
 func clientTLS(c *config.Config) (*certificates.Options, error) {
-	if !c.TLS.Required {
+	if !c.TLS.DemandedOfOthers() {
 		return nil, nil
 	}
 	files := &c.TLS.Certificates

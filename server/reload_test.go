@@ -102,7 +102,7 @@ func TestReloadComparesWithWhatIsInForce(t *testing.T) {
 func TestReloadFailsOnAnUnusableCertificate(t *testing.T) {
 	dir := t.TempDir()
 	_, r := startedWith(t, writeSettings(t, dir, "sasl.users = {a = 'one'}", ""))
-	writeSettings(t, dir, "sasl.users = {a = 'two'}\n[tls]\nunified = true\ncertificate = 'access.toml'", "no certificate")
+	writeSettings(t, dir, "sasl.users = {a = 'two'}\n[tls]\nunified = true\nclients = 'none'\ncertificate = 'access.toml'", "no certificate")
 	result := r.reload()
 	require.Equal(t, reload.Failed, result.Outcome)
 	require.Contains(t, result.Reason, "TLS for clients")

@@ -40,8 +40,10 @@ func (f Flags) useTLS(c *config.Config, t *config.Table) {
 		use.Password, use.PasswordFile, use.TrustedPassword, use.TrustedPasswordFile = "", "", "", "" // they were for the old files
 	}
 	s.VersionMin, s.Clients = "1.3", "need"
+	c.TLS.Unified = c.TLS.Unified || c.TLS.UnifiedIgnored
+	c.TLS.RequiredRemotely = !c.TLS.Unified
 	c.TLS.Clients = clientsWithDirectory(&c.TLS)
-	c.TLS.Unified, c.X509.Enabled = true, true
+	c.X509.Enabled = true
 }
 
 // hasPortsForServers returns false for a server that runs without a node table. Only programs on the same machine can
@@ -81,9 +83,9 @@ func (f Flags) serverFile(id uint32, t *config.Table) string {
 }
 
 // clientsWithDirectory returns the value of tls.clients for a server with --tls DIRECTORY. Client certificates (mTLS)
-// are optional then, unless the settings file requires them and a port accepts only TLS.
+// are optional then, unless the settings file requires them and a port demands TLS.
 func clientsWithDirectory(t *config.TLS) string {
-	if t.ClientsSet && t.Clients == "need" && (t.Required || t.Address != "") {
+	if t.ClientsSet && t.Clients == "need" && (t.DemandedOfOthers() || t.Address != "") {
 		return "need"
 	}
 	return "want"

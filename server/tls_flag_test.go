@@ -109,6 +109,11 @@ func TestFlagTLSComesBeforeValidation(t *testing.T) {
 			func(c *config.Config) bool { return c.ServerTLS.Enabled && c.ServerTLS.Unified }},
 		{"unknown ciphers", "[tls]\nciphers = [\"RC4\", \"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256\"]\n[server_tls]\nciphers = [\"DES\"]",
 			"tls.ciphers: RC4", func(c *config.Config) bool { return len(c.TLS.Ciphers) == 1 && len(c.ServerTLS.Ciphers) == 0 }},
+		{"clients by default", "", "", func(c *config.Config) bool { return c.TLS.RequiredRemotely && c.TLS.Clients == "want" }},
+		{"plain clients", "[tls]\nunified = true\nclients = \"need\"", "", func(c *config.Config) bool {
+			return !c.TLS.RequiredRemotely && c.TLS.Clients == "want"
+		}},
+		{"certificates", "tls.clients = \"need\"", "", func(c *config.Config) bool { return c.TLS.RequiredRemotely && c.TLS.Clients == "need" }},
 		{"logins", `enforce_auth = ["x509"]`, "", func(c *config.Config) bool { return c.X509.Enabled }},
 		{"required", "[tls]\nrequired = true\nclients = \"need\"\nversion_min = \"1.3\"", "", func(c *config.Config) bool {
 			return c.TLS.Required && c.TLS.Clients == "need" && c.TLS.VersionMin == "1.3"
@@ -170,5 +175,16 @@ func TestWarningsDuringTheSwitchToTLS(t *testing.T) {
 		if _, err := p.options(zerolog.New(&log)); err != nil || strings.Contains(log.String(), "any program") != warns {
 			t.Errorf("%q: got %v, and the log %q", settings, err, log.String())
 		}
+	}
+}
+
+func TestZooCfgCanKeepPlainClientsWithTheFlag(t *testing.T) {
+	dir := t.TempDir()
+	for line, needsTLS := range map[string]bool{"": true, "client.portUnification=true": false} {
+		writeFiles(t, dir, map[string]string{"server-1.pem": "", "ca.pem": "", "zoo.cfg": "dataDir=" + dir + "\nclientPort=3\n" + line})
+		p, err := Resolve(Flags{ZooCfg: filepath.Join(dir, "zoo.cfg"), TLS: dir})
+		require.NoError(t, err)
+		require.Equal(t, needsTLS, clientRules(p.Config).TLS, line)
+		require.Empty(t, p.Warnings)
 	}
 }

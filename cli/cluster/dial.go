@@ -212,7 +212,7 @@ func (a *connectAttempts) record(ctx context.Context, s client.StateChange) {
 		return
 	}
 	err := s.Err
-	if errors.Is(err, client.ErrNotServing) && !a.cluster.Patient && a.cluster.ignoresWords(ctx, s.Server) {
+	if errors.Is(err, client.ErrNotServing) && !a.cluster.Patient && (a.cluster.ignoresWords(ctx, s.Server) || a.cluster.lacksTLS(ctx, s.Server)) {
 		err = errOtherPort
 	}
 	a.mu.Lock()
@@ -245,6 +245,15 @@ func (c *Cluster) ignoresWords(ctx context.Context, server string) bool {
 	// A server that does not allow the word still replies.
 	_, err := remote.Asker{Dial: c.Dialer, Timeout: wordTimeout}.Word(ctx, server, "ruok")
 	return Mute(err) && ctx.Err() == nil
+}
+
+// lacksTLS reports whether a server on another machine says that this machine's clients need TLS, and c has none.
+func (c *Cluster) lacksTLS(ctx context.Context, server string) bool {
+	if c.Dialer != nil || IsHere(ctx, server) {
+		return false
+	}
+	self, err := remote.Asker{Timeout: wordTimeout}.Self(ctx, server)
+	return err == nil && self.Clients.TLS
 }
 
 func (a *connectAttempts) failure(ctx context.Context) *UnreachableError {
@@ -300,7 +309,7 @@ func Reason(err error) string { return remote.Reason(err) }
 func (c *Cluster) Reason(ctx context.Context, server string, err error) string {
 	ctx, cancel := context.WithTimeout(ctx, AskTime)
 	defer cancel()
-	if c.Asker().AcceptsOnlyTLS(ctx, server) {
+	if c.Asker().AcceptsOnlyTLS(ctx, server) || c.lacksTLS(ctx, server) {
 		return "the port accepts only TLS; add --ca and --cert, or set $ZABKEEPER_CA and $ZABKEEPER_CERT"
 	}
 	return Reason(err)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -212,8 +213,7 @@ func (f *balanceFlags) checkListen(address *net.TCPAddr) error {
 	return nil
 }
 
-// serversRequireTLS reports whether some server answers with TLS, but none answers without it. Encrypted health checks
-// would then pass, although no plaintext client could be relayed.
+// serversRequireTLS reports whether some server answers health checks, but none of them would serve a plaintext client.
 func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 	var servers []diagnosis.Server
 	for _, b := range o.Servers {
@@ -223,8 +223,10 @@ func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 	if !anyAnswered(encrypted.Servers(ctx, servers)) {
 		return false
 	}
+	// A server with --tls answers plain health checks, and says that its clients need TLS.
+	admitsPlain := func(s diagnosis.Server) bool { return s.Answered() && (s.Self == nil || !s.Self.Clients.TLS) }
 	plain := remote.Asker{Dial: resolver.Dial, Timeout: remote.AskTime}
-	return !anyAnswered(plain.Servers(ctx, servers))
+	return !slices.ContainsFunc(plain.Servers(ctx, servers), admitsPlain)
 }
 
 func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFlags) (balancer.Options, error) {

@@ -35,6 +35,7 @@ func (r *RefusalError) Error() string { return r.Cause }
 // The refusals.
 var (
 	ErrPlain         = &RefusalError{"this server's clients must use TLS, also over HTTP; use the address in admin_tls", "[tls]"}
+	ErrPlainRemotely = &RefusalError{"clients on other machines, or behind a load balancer, must use TLS", "tls.unified"}
 	ErrNoCertificate = &RefusalError{"this server's clients need a certificate that it trusts, also over HTTP", "tls.clients"}
 	ErrNoLogin       = &RefusalError{"this server serves only clients that have logged in", "enforce_auth"}
 	ErrRouted        = &RefusalError{"clients of a proxy or load balancer may not do that; connect to a server directly", "operators"}
@@ -55,6 +56,9 @@ type Port struct {
 func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *RefusalError {
 	if c.Internal {
 		return nil
+	}
+	if c.RemoteNeedsTLS && c.TLS == nil && !c.IsLocal() {
+		return ErrPlainRemotely
 	}
 	if refusal := c.checkPortDemands(); refusal != nil {
 		return refusal

@@ -31,7 +31,7 @@ func (o Operators) refuse(c *Connection) *RefusalError {
 		return ErrRouted
 	}
 	address = address.Unmap().WithZone("")
-	local := address.IsLoopback() || c.SameAddress != nil && c.SameAddress()
+	local := c.IsLocal()
 	coversClient := func(p netip.Prefix) bool { return p.Contains(address) || local && p.Addr().IsLoopback() }
 	if !slices.ContainsFunc(o, coversClient) {
 		return ErrAddress

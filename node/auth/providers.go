@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -32,6 +33,9 @@ type Connection struct {
 	// Internal is set if the client is a part of this server. It is always admitted.
 	Internal bool
 
+	// RemoteNeedsTLS is set if the client's port admits plain connections only from this machine.
+	RemoteNeedsTLS bool
+
 	// HTTP is set if the client has connected to an HTTP port. It must meet the demands of one of Ports.
 	HTTP  bool
 	Ports []Port
@@ -45,6 +49,12 @@ type Connection struct {
 	// MayForward reports whether the client's process may be forwarding the connection for someone else, because it has
 	// given no proof to the contrary. It is nil if no such proof is demanded.
 	MayForward func() bool
+}
+
+// IsLocal reports whether the client runs on this machine. A client of a load balancer may be anywhere.
+func (c *Connection) IsLocal() bool {
+	address, err := netip.ParseAddr(c.Address)
+	return err == nil && !c.Routed && (address.IsLoopback() || c.SameAddress != nil && c.SameAddress())
 }
 
 // Provider authenticates clients with one scheme.

@@ -64,6 +64,13 @@ func (c *Conn) Secure(state *tls.ConnectionState) bool {
 	return c.client.Certify(ids, err)
 }
 
+// MayNotConnect returns why the client could not open a session on this connection, or nil if it could.
+func (c *Conn) MayNotConnect() *auth.RefusalError {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.client.Require(auth.Connect)
+}
+
 // MayNotOperate returns why the client may not manage the cluster, or "" if it may.
 func (c *Conn) MayNotOperate() string {
 	c.mu.Lock()

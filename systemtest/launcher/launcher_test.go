@@ -234,14 +234,14 @@ func TestFailedStarts(t *testing.T) {
 func TestUpgradeKeepsClusterAndFlags(t *testing.T) {
 	t.Parallel()
 	u := newUser(t)
-	u.do(`test_scripts/kill.sh all && echo 'enforce_auth = ["digest"]' >logins.toml`)
+	u.do(`test_scripts/kill.sh all && printf '%s\n' 'enforce_auth = ["sasl"]' 'sasl.users.a = "b"' >logins.toml`)
 	u.do("ZABKEEPER_FLAGS='--config logins.toml' test_scripts/run3.sh")
 
 	// These are the files of 0.8.0's launcher.
 	u.do(`echo "$PWD/test_scripts/nodes3.txt" | tee run/table run/?.table`)
 	require.Contains(t, u.do("test_scripts/run3.sh"), "server 1 restarts")
 	require.NoDirExists(t, filepath.Join(u.dir, "run/retired"))
-	require.Contains(t, u.do(". run/env && zabkeeper get /log --auth digest:a:b"), u.written)
+	require.Contains(t, u.do(". run/env && zabkeeper get /log --auth sasl:a:b"), u.written)
 	out, err := u.try(". run/env && zabkeeper get /log")
 	require.Error(t, err, out)
 

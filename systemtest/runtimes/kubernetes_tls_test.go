@@ -67,9 +67,9 @@ func (r *release) switchToTLS() {
 	require.NoError(r.t, certificates.Make(r.tlsFile(""), 24*time.Hour, []certificates.Request{{File: "client.pem", Name: "client"}}))
 	_, err := r.try("helm upgrade zabkeeper " + chart + " --reuse-values --set tls.secret=zabkeeper-tls")
 	require.ErrorContains(r.t, err, "do not use TLS yet")
-	r.upgradeWith("tls: {secret: zabkeeper-tls}\nsettings: server_tls.unified = true")
+	r.upgradeWith("tls: {secret: zabkeeper-tls}\nsettings: |\n  tls.unified = true\n  server_tls.unified = true")
 	r.keys.Store(r.loadKeys(r.tlsFile("client.pem")))
-	r.upgradeWith("settings: |\n  server_tls.unified = true\n  server_tls.enabled = true")
+	r.upgradeWith("settings: |\n  tls.unified = true\n  server_tls.unified = true\n  server_tls.enabled = true")
 	r.upgradeWith(fromManual(r.t, "kubernetes.md", "required = true") + "\n" + r.prepareRestore())
 }
 

@@ -23,7 +23,7 @@ func TestUpgradeAndRollbackWithTLS(t *testing.T) {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			t.Parallel()
 			old := releases.Program(t, releases.Last(t))
-			tlsSettings, clientTLS := issueCertificates(t, old)
+			tlsSettings, clientTLS := issueCertificates(t, old, t.TempDir())
 			cluster := processes.Prepare(t, processes.Loopback(t, 3), timeouts.Real+settings+tlsSettings)
 			cluster.Program = old
 			cluster.StartAll()
@@ -50,9 +50,8 @@ func TestUpgradeAndRollbackWithTLS(t *testing.T) {
 
 // issueCertificates returns the settings of servers on this machine, and those of a client. The port for clients also accepts
 // plain connections, which the test's own commands use.
-func issueCertificates(t *testing.T, program string) (settings string, client *tls.Config) {
+func issueCertificates(t *testing.T, program, dir string) (settings string, client *tls.Config) {
 	t.Helper()
-	dir := t.TempDir()
 	table := filepath.Join(dir, "nodes")
 	require.NoError(t, os.WriteFile(table, []byte("1 127.0.0.1 7101 7201 2181\n"), 0o600))
 	processes.Must(t, program, "cert", "--nodes", table, "--dir", dir)

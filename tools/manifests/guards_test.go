@@ -52,11 +52,14 @@ func upgradeThreePods(t *testing.T, settings, secret, values string) error {
 }
 
 func TestChartRefusesUpgradesThatWouldStall(t *testing.T) {
-	const unified, tokens, password = "server_tls.unified = true", "join_without_token = false", "super_digest = 'super:a'"
+	const unified, tokens, password = "tls.unified = true\nserver_tls.unified = true", "join_without_token = false", "super_digest = 'super:a'"
 	for _, test := range []struct{ settings, secret, values, refusal string }{
 		{values: "tls.secret=tls", refusal: "do not use TLS yet"},
 		{secret: password, values: "tls.secret=tls", refusal: "do not use TLS yet"},
 		{settings: unified, secret: password, values: "tls.secret=tls"},
+		{settings: "tls.unified = true", values: "tls.secret=tls", refusal: "do not use TLS yet"},
+		{settings: "[tls]\nciphers = []\n\n[server_tls]\nunified = true", values: "tls.secret=tls", refusal: "do not use TLS yet"},
+		{settings: "tls = {unified = true}\n[server_tls]\nciphers = []\n\nunified = true", values: "tls.secret=tls"},
 		{secret: unified, values: "tls.secret=tls"},
 		{settings: tokens, values: "replicas=5", refusal: "cannot grow"},
 		{secret: tokens, values: "replicas=5", refusal: "cannot grow"},

@@ -46,6 +46,9 @@ func startLogin(t testing.TB) (Conversation, string) {
 func TestLogin(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		user, password := rapid.StringN(1, 20, -1).Draw(rt, "user"), rapid.String().Draw(rt, "password")
+		if IsPlaceholder(password) {
+			rt.Skip("a placeholder admits nobody")
+		}
 		s, c := NewDigestMD5(map[string]string{user: password}).Begin(), NewDigestMD5Client(user, password)
 		token, err := c.First()
 		for done := false; !done; {

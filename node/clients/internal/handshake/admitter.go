@@ -84,6 +84,9 @@ const (
 
 // Decide judges a connect request while the server is in this mode. It counts and logs refusals.
 func (a *Admitter) Decide(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) Verdict {
+	if who.Require(auth.Connect) != nil {
+		return TurnAway
+	}
 	if mode == state.Closed && a.ExpectsLeader() {
 		return AwaitLeader
 	}

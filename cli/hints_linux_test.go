@@ -31,7 +31,7 @@ func TestOnlyATerminalGetsTheHintOnQuotas(t *testing.T) {
 		require.NoError(t, err)
 		first, err := bufio.NewReader(user).ReadString('\n')
 		require.NoError(t, err)
-		require.Equal(t, hints, strings.Contains(first, "enforce_quota"), "%s: %s", line, first)
+		require.Equal(t, hints, strings.Contains(first, "enforceQuota"), "%s: %s", line, first)
 	}
 }
 

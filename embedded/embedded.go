@@ -111,7 +111,7 @@ func nodeOptions(disk vfs.FS, dir, address string) node.Options {
 			HistoryBytes: historyBytes,
 		},
 		Reaping:         replica.Reaping{Interval: reapIntervalMs, PerMinute: reapPerMinute},
-		Settings:        tree.SettingExtendedTypes,
+		Settings:        tree.SettingExtendedTypes | tree.SettingEnforceQuota,
 		FourLetterWords: []string{"*"},
 		Operators: []netip.Prefix{
 			netip.MustParsePrefix("127.0.0.0/8"),

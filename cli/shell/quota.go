@@ -30,8 +30,8 @@ type quotaLimit struct{ flag, letter, key, usage string }
 var limitFlags = []quotaLimit{
 	{"count", "n", "count", "warn above this many znodes"},
 	{"bytes", "b", "bytes", "warn above this many bytes of data"},
-	{"count-hard", "N", "countHardLimit", "refuse more znodes than this, if the servers enforce quotas"},
-	{"bytes-hard", "B", "byteHardLimit", "refuse more bytes than this, if the servers enforce quotas"},
+	{"count-hard", "N", "countHardLimit", "refuse more znodes than this"},
+	{"bytes-hard", "B", "byteHardLimit", "refuse more bytes than this"},
 }
 
 func quotaCommands() []*command {
@@ -39,8 +39,8 @@ func quotaCommands() []*command {
 		{name: "setquota", args: "PATH", short: "Limit the znodes and bytes in a znode and everything below it",
 			examples: []string{"-N 10000 /app"},
 			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSetQuota,
-			long: "Servers refuse writes above -N or -B only with the setting enforce_quota = true, or\n" +
-				"enforceQuota=true in a zoo.cfg. It is off by default, and then they only log such writes.",
+			long: "Servers refuse writes above -N or -B. ZooKeeper, and a server with a zoo.cfg, do so only\n" +
+				"with enforceQuota=true; without it, they log such writes.",
 			flags: func(f *pflag.FlagSet) {
 				for _, l := range limitFlags {
 					f.IntP(l.flag, l.letter, -1, l.usage)
@@ -128,7 +128,7 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 		sh.warnOfNestedQuotas(ctx, in.args[0])
 	}
 	if err == nil && (in.int("count-hard") >= 0 || in.int("bytes-hard") >= 0) {
-		sh.printHint("servers refuse writes above this limit only if they have the setting enforce_quota = true (zoo.cfg: enforceQuota=true)")
+		sh.printHint("servers with a zoo.cfg refuse writes above this limit only if it has enforceQuota=true")
 	}
 	return result{"", map[string]any{"path": in.args[0], "quota": text}}, err
 }

@@ -25,7 +25,7 @@ func (fullDisk) Write([]byte) (int, error) {
 func TestLostOutputIsAFailure(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	run("", "create", "/a", "data")
-	for _, line := range []string{"get /a", "read /a", "ls -R -o yaml /", "stat -o json /a", "tree /", "create /b", "cli", "export", "status",
+	for _, line := range []string{"get /a", "read /a", "ls -R -o yaml /", "getAcl -o json /a", "tree /", "create /b", "cli", "export", "status",
 		"word srvr", "version", "--version", "help", "get --help", "completion bash", "clusters"} {
 		var stderr bytes.Buffer
 		status := Execute(strings.Fields(line), strings.NewReader("get /a\n"), fullDisk{}, &stderr)
@@ -120,4 +120,23 @@ func TestIgnoredInputIsNamed(t *testing.T) {
 			t.Errorf("input %q: %q", text, &stderr)
 		}
 	}
+}
+
+func TestStatTellsDeniedFromMissing(t *testing.T) {
+	at := embedded.Start(t)
+	runAt(t, at, 0, "", "create /secret data ip:192.0.2.1:r")
+	for line, want := range map[string]int{
+		"stat /": 0, "stat /missing": 1, "cli stat /missing": 1, "stat /secret": 4, "cli stat /secret": 4,
+		"stat --auth unknown:a /missing": 4, "get /secret": 1,
+	} {
+		runAt(t, at, want, "", line)
+	}
+	status, _, _ := asLink(t, at, "", "stat", "/secret")
+	require.Equal(t, 1, status)
+}
+
+func TestHardQuotaRefusesByDefault(t *testing.T) {
+	at := embedded.Start(t)
+	runAt(t, at, 0, "create /team\nsetquota -N 2 /team\ncreate /team/a", "cli")
+	require.Contains(t, runAt(t, at, 1, "", "create /team/b"), "quota")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/coordinate"
+	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/cli/internal/service"
 	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/cli/measure"
@@ -40,6 +41,9 @@ var groups = []struct {
 	{"Measure and test:", measure.Commands},
 }
 
+// signalHandlingCommands decide for themselves what TERM and HUP do to their sessions.
+var signalHandlingCommands = []string{"backup create", "bench", "chat", "elect", "follow", "lead", "lock", "migrate"}
+
 // Execute runs a command line, given without the program's name, and returns
 // the exit status: 0 for success, 1 if something failed, 2 for a mistake in the
 // command line, 3 if no server could be reached.
@@ -51,9 +55,13 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{Isolated: true}}
 	root := newRootCommand(env)
 	words := shell.Arguments(root, shell.ZooKeeperFlags(args))
-	root.PersistentPreRunE = func(c *cobra.Command, own []string) error { return checkLine(env, c, own, words) }
+	root.PersistentPreRunE = func(c *cobra.Command, own []string) error {
+		env.Cluster.ClosesOnSignal = !slices.Contains(signalHandlingCommands, nameOf(c)) || isList(c)
+		return checkLine(env, c, own, words)
+	}
 	root.SetArgs(words)
 	ran, err := root.ExecuteContextC(context.Background())
+	interrupt.Checkpoint()
 	if writeErr := output.Lost(); writeErr != nil && !service.OutlivedReader(&env.Streams, writeErr) {
 		err = withLostOutput(err, writeErr)
 	}

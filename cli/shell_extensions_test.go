@@ -103,7 +103,7 @@ func TestExtensionCommandsAgainstAServerWithoutThem(t *testing.T) {
 		{"create -p /a/b", 0, "Created /a/b\n", ""},
 		{"create /a/c", 0, "Created /a/c\n", ""},
 		{"get --linearizable /a", 1, "", "get /a" + unsupported},
-		{"stat --linearizable /a", 1, "", "stat /a" + unsupported},
+		{"stat --linearizable /a", 4, "", "stat /a" + unsupported},
 		{"ls --linearizable /a", 1, "", "ls /a" + unsupported},
 		{"ls --limit 1 /a", 0, "b\n", "there are more; continue with --after b\n"},
 		{"ls --page 1 /a", 0, "b\nc\n", ""},

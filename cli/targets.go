@@ -33,6 +33,11 @@ func isShellCommand(c *cobra.Command) bool {
 	return c.GroupID != "" && shell.IsTopLevel(c.Name())
 }
 
+// isList reports whether the command is 'elect --list', which runs no job.
+func isList(c *cobra.Command) bool {
+	return c.Name() == "elect" && c.Flag("list").Value.String() == "true"
+}
+
 // strictnessOf says what a command with these arguments refuses.
 func strictnessOf(c *cobra.Command, args []string) flagcheck.Strictness {
 	name := nameOf(c)
@@ -45,7 +50,7 @@ func strictnessOf(c *cobra.Command, args []string) flagcheck.Strictness {
 		return shell.Strictness(name)
 	case c.HasSubCommands(), slices.ContainsFunc(readCommands, isRead):
 		return flagcheck.Reads
-	case name == "elect" && c.Flag("list").Value.String() == "true", name == "node format" && len(args) == 0:
+	case isList(c), name == "node format" && len(args) == 0:
 		return flagcheck.Reads
 	}
 	return flagcheck.Writes

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/cli/internal/starting"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
@@ -48,6 +49,7 @@ type Cluster struct {
 	name                string
 	scheme, credentials string
 	autodetected        bool // the user named no server, so Find chose the one on this machine
+	closesOnSignal      bool // see Flags
 	table               *config.Table
 	warnings            io.Writer // may be nil
 }
@@ -63,7 +65,7 @@ func (c *Cluster) Old(ctx context.Context, address string) (*Cluster, error) {
 		return nil, fmt.Errorf("%s is a zabkeeper cluster; name the ZooKeeper ensemble first, and then the new cluster; "+
 			"to copy from zabkeeper, use 'zabkeeper export' or 'zabkeeper backup create'", address)
 	}
-	old := &Cluster{Servers: servers, Chroot: chroot, Dialer: c.Dialer, warnings: c.warnings}
+	old := &Cluster{Servers: servers, Chroot: chroot, Dialer: c.Dialer, warnings: c.warnings, closesOnSignal: c.closesOnSignal}
 	old.warnOfHostsInChroot()
 	old.name = shortName(old)
 	return old, nil
@@ -184,6 +186,9 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 	case err != nil:
 		return nil, err
 	}
+	if c.closesOnSignal {
+		closeOnSignal(zk)
+	}
 	if c.scheme != "" && o.SASL == nil {
 		if err := zk.AddAuth(ctx, c.scheme, []byte(c.credentials)); err != nil {
 			_ = zk.Close(ctx) // the login's error is more useful
@@ -195,6 +200,16 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 		}
 	}
 	return zk, nil
+}
+
+// closeOnSignal makes TERM and HUP close the session before they end the process. Its ephemeral znodes would otherwise
+// stay until it expires, and 'zabkeeper status' would report that expiry.
+func closeOnSignal(zk *client.Client) {
+	remove := interrupt.BeforeExit(func() { Close(zk) })
+	go func() {
+		<-zk.Done()
+		remove()
+	}()
 }
 
 // connectAttempts records why the first connection has not been made yet, and gives up if it is hopeless.

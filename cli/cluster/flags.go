@@ -107,6 +107,8 @@ type Flags struct {
 	// client.DefaultDialer, so that all later connections of the process are encrypted. zabkeeper's own commands set
 	// Isolated to true.
 	Isolated bool
+	// ClosesOnSignal makes TERM and HUP close the sessions of the clusters that Find returns, and then end the process.
+	ClosesOnSignal bool
 	// ForWrites makes Find refuse what EmptyName finds.
 	ForWrites bool
 	// AcceptsRootChroot makes EmptyName accept HOST:PORT/, as ZooKeeper's clients do.
@@ -192,7 +194,7 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 		subPath, address = strings.TrimSuffix(address, "/"), ""
 	}
 	given := cmp.Or(address, f.server, p.Servers, envvars.Read().Servers)
-	c := &Cluster{autodetected: given == "", warnings: f.warnings}
+	c := &Cluster{autodetected: given == "", warnings: f.warnings, closesOnSignal: f.ClosesOnSignal}
 	defaultTLS := f.Defaults.TLS
 	if given == "" {
 		own := findOwnServer()
@@ -260,7 +262,7 @@ func (f *Flags) FindTable(file string, warnings io.Writer) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{table: table}
+	c := &Cluster{table: table, closesOnSignal: f.ClosesOnSignal}
 	for i := range table.Rows {
 		c.Servers = append(c.Servers, table.Rows[i].ClientAddress())
 	}

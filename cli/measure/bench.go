@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/cli/measure/load"
 	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 )
@@ -108,7 +106,7 @@ func onWorkloads(names string) flagcheck.Rule {
 }
 
 func runBench(ctx context.Context, env *cluster.Environment, o load.Options, format console.Format) error {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stop := interrupt.NotifyContext(ctx)
 	defer stop()
 	gctune.Relax()
 	done := func() {}

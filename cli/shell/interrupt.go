@@ -66,7 +66,6 @@ func (sh *shell) postponeSignals(ctx context.Context) (_ context.Context, releas
 	ctx, caught := interrupt.Catch(ctx, sh.Stderr)
 	return ctx, func() {
 		if s := caught(); s != nil && s != os.Interrupt { // interruptible has dealt with Ctrl-C
-			sh.disconnect()
 			interrupt.Exit(s)
 		}
 	}
@@ -103,6 +102,7 @@ func (sh *shell) readStream(ctx context.Context, read func() ([]byte, error)) ([
 	select {
 	case err := <-done:
 		awaitPendingSignals()
+		interrupt.Checkpoint()
 		if !sh.wasInterrupted() {
 			return data, err
 		}
@@ -119,6 +119,7 @@ func (r scriptReader) Read(p []byte) (int, error) {
 	n, err := r.in.Read(p)
 	if err != nil {
 		awaitPendingSignals()
+		interrupt.Checkpoint()
 	}
 	return n, err
 }

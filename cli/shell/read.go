@@ -36,8 +36,10 @@ func readCommands() []*command {
 		sizeCommand(),
 		{name: "stat", args: "PATH", short: "Print a znode's versions, timestamps and sizes",
 			examples: []string{"/app/config"},
-			long:     "Operators also see the client that owns an ephemeral znode.\nA TTL is not shown; 'zabkeeper backup show' reads it from a server's data directory.",
-			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, run: runStat, flags: func(f *pflag.FlagSet) {
+			long: "Operators also see the client that owns an ephemeral znode.\nA TTL is not shown; 'zabkeeper backup show' reads it from a server's data directory.\n\n" +
+				"Exit status: 0 if the znode exists, 1 if it is missing, 3 if no server could be reached,\n" +
+				"4 if you may not read it, or the answer is unknown for another reason.",
+			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runStat, flags: func(f *pflag.FlagSet) {
 				watchFlag(f)
 				linearizableFlag(f)
 			}},

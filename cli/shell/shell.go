@@ -18,6 +18,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
@@ -98,17 +99,33 @@ func (sh *shell) runSingleCommand(ctx context.Context, c *command, in *input, er
 	defer sh.disconnect()
 	if err == nil && !c.offline {
 		if err := sh.connectFirst(ctx); err != nil {
-			return console.Exit(console.StatusNoServers, err)
+			return sh.setApartFromMissing(c, console.Exit(console.StatusNoServers, err))
 		}
 	}
-	var usage *usageError
-	if err := sh.finish(ctx, c, in, err); errors.As(err, &usage) {
+	err = sh.finish(ctx, c, in, err)
+	if _, isUsage := errors.AsType[*usageError](err); isUsage {
 		return console.Exit(console.StatusUsage, nil)
+	}
+	if err != nil && !errors.Is(err, client.ErrNoNode) {
+		return sh.setApartFromMissing(c, console.Exit(console.StatusFailed, nil))
 	}
 	if !sh.failed {
 		sh.awaitEvents(ctx)
 	}
 	return sh.withStatus(nil)
+}
+
+// statusUnknown is the exit status of a stat that cannot tell whether the znode exists, for example without permission.
+const statusUnknown = 4
+
+// setApartFromMissing is for a failure other than a missing znode. Scripts take stat's status 1 to mean that the znode
+// is missing, so it replaces that status. The link zkCli.sh keeps ZooKeeper's.
+func (sh *shell) setApartFromMissing(c *command, err error) error {
+	failed, ok := errors.AsType[*console.ExitError](err)
+	if ok && failed.Status == console.StatusFailed && c.name == "stat" && !sh.link.active {
+		return &console.ExitError{Status: statusUnknown, Cause: failed.Cause}
+	}
+	return err
 }
 
 // withTimeout returns a context that ends after --timeout, if that sets a limit.
@@ -178,6 +195,7 @@ func (sh *shell) disconnect() {
 	ctx, cancel = sh.withTimeout(ctx)
 	defer cancel()
 	if err := sh.client.Close(ctx); err != nil {
+		interrupt.Checkpoint()
 		_, _ = fmt.Fprintf(sh.Stderr, "the servers did not confirm the end of the session; it expires in %v\n",
 			sh.client.SessionTimeout())
 	}
@@ -314,6 +332,7 @@ func (sh *shell) report(label string, res result) error {
 }
 
 func (sh *shell) fail(label string, err error) error {
+	interrupt.Checkpoint()
 	sh.failed = true
 	if odd := textfile.Oddity(label); odd != "" {
 		err = fmt.Errorf("%w; it has %s", err, odd)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
@@ -87,6 +88,7 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 	logins := sh.logins
 	err := w.session(ctx)
 	for errors.Is(err, client.ErrSessionExpired) && ctx.Err() == nil {
+		interrupt.Checkpoint()
 		_, _ = fmt.Fprintln(sh.Stderr, "the session expired; continuing with a new one")
 		if err = sh.reconnect(ctx, logins); err == nil {
 			err = w.session(ctx)

@@ -1,10 +1,10 @@
 package shell
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"strings"
@@ -65,7 +65,12 @@ func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) 
 	cmd.Stdout, cmd.Stderr = console.Direct(sh.Stdout), sh.Stderr
 	cmd.Env = append(os.Environ(), "ZABKEEPER_CHANGE="+c.Change, "ZABKEEPER_PATH="+c.Path)
 	if c.read != nil {
-		cmd.Stdin = bytes.NewReader(c.read.data)
+		input, discard, err := inputFile(c.read.data)
+		if err != nil {
+			return fmt.Errorf("cannot pass the data of %s to %s: %w", c.Path, command[0], err)
+		}
+		defer discard()
+		cmd.Stdin = input
 		cmd.Env = append(cmd.Env, fmt.Sprintf("ZABKEEPER_VERSION=%d", c.read.stat.Version))
 	}
 	err := cmd.Run()
@@ -76,4 +81,21 @@ func (sh *shell) runCommandFor(ctx context.Context, command []string, c change) 
 		_, _ = fmt.Fprintf(sh.Stderr, "%s failed after %s was %s: %v\n", command[0], c.Path, c.Change, err)
 	}
 	return nil
+}
+
+// inputFile returns a file that has the data, for a command's standard input. A pipe would end early if this process
+// were stopped, and the command would take the first part for the whole.
+func inputFile(data []byte) (_ *os.File, discard func(), _ error) {
+	f, discard, err := namelessFile()
+	if err != nil {
+		return nil, nil, err
+	}
+	if _, err = f.Write(data); err == nil {
+		_, err = f.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		discard()
+		return nil, nil, err
+	}
+	return f, discard, nil
 }

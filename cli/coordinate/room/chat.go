@@ -8,15 +8,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
@@ -70,7 +68,7 @@ func Visit(ctx context.Context, streams console.Streams, room, name string, dial
 	if name == "" || len(name) > nameBytesMax || wording.PrintableLine(name) != name {
 		return fmt.Errorf("%w: %q; it must be 1 to %d bytes of printable text", ErrName, name, nameBytesMax)
 	}
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stop := interrupt.NotifyContext(ctx)
 	defer stop()
 	ch := &chat{Streams: streams, dialer: dial, lastShown: -1,
 		joined: make(chan struct{}), connectErr: make(chan error, 1), shownChanged: make(chan struct{})}

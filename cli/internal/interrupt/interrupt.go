@@ -1,7 +1,7 @@
 // Package interrupt lets a command clean up before a signal ends it.
 //
-// Contract. The first INT, TERM or HUP only cancels a context, and a second one ends the process at
-// once. A signal that is ignored, as HUP is under nohup, stays ignored.
+// Contract. After Catch, the first INT, TERM or HUP only cancels a context, and a second one ends the process at
+// once. Otherwise TERM and HUP end it after the cleanups of BeforeExit. A signal that is ignored, as HUP is under nohup, stays ignored.
 package interrupt
 
 import (
@@ -36,6 +36,7 @@ func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release fu
 	}
 	brokenPipes := make(chan os.Signal, 1)
 	signal.Notify(brokenPipes, syscall.SIGPIPE)
+	addCatchers(1)
 	caught := make(chan os.Signal)
 	go func() {
 		first := <-signals
@@ -48,7 +49,7 @@ func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release fu
 			// When a terminal closes, HUP arrives twice: from the shell, and from the kernel once the shell has exited.
 			isEcho := s == first && (s == syscall.SIGHUP || time.Since(arrived) < echoTime)
 			if !isEcho {
-				Exit(s)
+				raise(s)
 			}
 		}
 		notice.Stop()
@@ -58,8 +59,22 @@ func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release fu
 		signal.Stop(brokenPipes)
 		signal.Stop(signals)
 		close(signals)
-		return <-caught
+		first := <-caught
+		// After TERM or HUP, the caller decides when the process ends.
+		if first == nil || first == os.Interrupt {
+			addCatchers(-1)
+		}
+		return first
 	}
+}
+
+// NotifyContext returns a context that INT, TERM or HUP cancels. Unlike with Catch, further signals have no effect.
+func NotifyContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) {
+		signals = append(signals, syscall.SIGHUP)
+	}
+	return signal.NotifyContext(ctx, signals...)
 }
 
 // Announce makes a signal print the message and then end the process, until the returned function is called. It is for
@@ -79,9 +94,9 @@ func Announce(stderr io.Writer, message string) (release func()) {
 	return release
 }
 
-// Exit ends the process by raising signal s. It does not simply exit, because the calling shell would then continue
+// raise ends the process by signal s. It does not simply exit, because the calling shell would then continue
 // with its script.
-func Exit(s os.Signal) {
+func raise(s os.Signal) {
 	signal.Reset(s)
 	if self, err := os.FindProcess(os.Getpid()); err == nil && self.Signal(s) == nil {
 		// Another thread may receive the signal, so give it time to end the process.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -109,5 +110,36 @@ func TestAQuorumDecidesTheLimitOfTheTree(t *testing.T) {
 		if got := server.QuorumTreeRoom(limits[0]); got != want {
 			t.Errorf("limits %v: got %d, want %d", limits, got, want)
 		}
+	}
+}
+
+// TestAServerThatIsDownKeepsItsLimitOfTheTree: its disk is as small when it returns, and as large.
+func TestAServerThatIsDownKeepsItsLimitOfTheTree(t *testing.T) {
+	for _, down := range []int64{10, 25, 40} {
+		server := newVoter(3)
+		server.others[0].TreeRoom, server.others[1].TreeRoom = 30, down
+		server.hear(server.others...)
+		before := server.QuorumTreeRoom(20)
+		for end := server.now + 60_000; server.now < end; {
+			server.Tick(server.now + 100)
+		}
+		require.False(t, server.up(3))
+		require.Equal(t, before, server.QuorumTreeRoom(20))
+	}
+}
+
+func TestBothConfigurationsLimitTheTreeWhileTheMembersChange(t *testing.T) {
+	server := newVoter(5)
+	require.Zero(t, server.QuorumTreeRoom(10), "servers that have not been heard have no known limit")
+	for i, limit := range []int64{50, 60, 20, 30} {
+		server.others[i].TreeRoom = limit
+	}
+	server.hear(server.others...)
+	large, small := []quorum.Voter{{ID: 1}, {ID: 2}, {ID: 3}}, []quorum.Voter{{ID: 3}, {ID: 4}, {ID: 5}}
+	for _, both := range [][][]quorum.Voter{{large, small}, {small, large}} {
+		local := server.local
+		local.Electorates = both
+		server.SetLocal(local)
+		require.EqualValues(t, 30, server.QuorumTreeRoom(40))
 	}
 }

@@ -68,6 +68,15 @@ func TestAFollowerTellsARefusalForTheDisksFromOneForMemory(t *testing.T) {
 	require.Contains(t, follower.word("srvr"), "that the disks can carry")
 	require.Contains(t, follower.word("mntr"), "zk_disk_growth_refused\t1\n")
 	require.Contains(t, follower.word("mntr"), "zk_tree_growth_refused\t0\n")
+	require.Regexp(t, `zk_disk_tree_bytes_max\t[1-9]`, follower.word("mntr"))
+	var self diagnosis.Self
+	require.NoError(t, json.Unmarshal([]byte(follower.word("self")), &self))
+	require.Positive(t, self.Limits.Disk.TreeBytesMax)
+	for _, n := range c.nodes {
+		if n != follower && n.engine.Role().Mode == "follower" { // it has refused nothing, and cannot know that its leader does
+			awaitAnswer(t, n, "self", `"disk_limit_near"`)
+		}
+	}
 
 	free.Store(1 << 30)
 	require.Eventually(t, func() bool {

@@ -153,3 +153,22 @@ func TestDirectoryThatMattersIsNotSetAside(t *testing.T) {
 		}
 	}
 }
+
+// Even without znodes, a restored directory keeps new zxids above those of the old cluster.
+func TestRestoredDirectoryIsNeverSetAside(t *testing.T) {
+	restored := zab.Configuration{Cluster: cluster, Table: zab.RestoredTable,
+		Members: []zab.Member{{ID: 1, Voter: true, Incarnation: zab.Incarnation{1}}}}
+	model, fsys := emptyServer(t)
+	first := record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, zab.AppendConfiguration(nil, &restored)))
+	require.NoError(t, model.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: []record.Record{first}, Committed: first.Zxid}, func() {}))
+	fsys.Kill()
+	o := options(fsys)
+	o.Others, o.Server = true, 2
+	_, _, _, _, err := Open(o)
+	require.ErrorContains(t, err, "was restored for server 1")
+	fsys.Kill()
+	o.Server = 1
+	_, _, _, found, err := Open(o)
+	require.NoError(t, err)
+	require.Empty(t, found.SetAside)
+}

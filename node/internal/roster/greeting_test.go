@@ -301,3 +301,23 @@ func TestRefusalNamesTheUnknownHost(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// A restored server is alone at first, and the other servers of its table may still run the cluster that it replaces.
+func TestARestoredServerKeepsOutItsOldCluster(t *testing.T) {
+	table := []zab.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
+	restored := &zab.Configuration{Cluster: [16]byte{7}, Members: table[2:], Table: zab.RestoredTable}
+	r := New(Options{Self: 3, Table: table, TableHash: 5})
+	r.Configure(restored, []*zab.Configuration{restored}, noneConnected)
+	old := [16]byte{8}
+	for _, id := range []zxid.ServerID{1, 2, 4, HelperNumbers} {
+		for _, dialled := range []bool{false, true} {
+			_, err := r.Greet(&Hello{Server: id, Incarnation: zab.Incarnation{1}, Cluster: old, TableHash: 5, Dialled: dialled,
+				Row: fmt.Sprintf("server.%d=a:1:2", id)})
+			assert.ErrorContains(t, err, "but this server to cluster", id)
+			assert.NotErrorAs(t, err, new(*MisconfiguredError), id)
+		}
+		assert.False(t, r.YieldsTo(id, old), id)
+	}
+	_, err := r.Greet(&Hello{Server: 1, Incarnation: zab.Incarnation{2}, TableHash: 5, Dialled: true, Row: "server.1=a:1:2"})
+	assert.NoError(t, err, "a server that was emptied")
+}

@@ -374,3 +374,15 @@ func TestSavedPEM(t *testing.T) {
 		}
 	}
 }
+
+// TestJKSWithANonASCIIPassword reads a file that Java's KeyStore has written.
+func TestJKSWithANonASCIIPassword(t *testing.T) {
+	const file = "testdata/non-ascii.jks"
+	s, err := readStore(file, "grüße-€-пароль")
+	require.NoError(t, err)
+	require.True(t, s.hasKeyOf(s.certificates[0]))
+	for _, wrong := range []string{"", "grüße", "gr\xfc"} {
+		_, err = readStore(file, wrong)
+		require.ErrorContains(t, err, "wrong password")
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
-	"crypto/sha1" //nolint:gosec // for the checksum of JKS files
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -225,8 +224,8 @@ func chainOf(key crypto.PrivateKey, all []*x509.Certificate) *tls.Certificate {
 func decodeJKS(b []byte, password string) (*store, error) {
 	ks := keystore.New(keystore.WithOrderedAliases())
 	err := ks.Load(bytes.NewReader(b), []byte(password))
-	if err != nil && password == "" && loadWithoutPassword(ks, b) {
-		err = nil
+	if err != nil && loadUnprotected(ks, b, password) {
+		err, password = nil, ""
 	}
 	if err != nil {
 		return nil, fmt.Errorf("wrong password, or a damaged JKS file: %w", err)
@@ -265,19 +264,6 @@ func decodeJKS(b []byte, password string) (*store, error) {
 		}
 	}
 	return s, nil
-}
-
-// loadWithoutPassword loads a JKS file that contains only certificates, and reports whether it succeeded. In such a
-// file the password protects only a checksum, which Java skips if it is given no password. The keystore library always
-// verifies the checksum, so this function replaces the file's checksum with one that it computes for an empty password.
-func loadWithoutPassword(ks keystore.KeyStore, b []byte) bool {
-	const salt = "Mighty Aphrodite" // the JKS format prescribes it
-	content := b[:max(len(b)-sha1.Size, 0)]
-	sum := sha1.Sum(slices.Concat([]byte(salt), content)) //nolint:gosec // the format prescribes it
-	if ks.Load(bytes.NewReader(slices.Concat(content, sum[:])), nil) != nil {
-		return false
-	}
-	return !slices.ContainsFunc(ks.Aliases(), ks.IsPrivateKeyEntry)
 }
 
 // addIfReadable adds a certificate, or records why Go cannot parse it. That is not fatal, because CA bundles contain

@@ -178,7 +178,11 @@ func (c *Client) start(ctx context.Context) (_ *Client, err error) {
 // With a context that has ended already, Close sends nothing, so the session keeps its znodes and locks until it
 // expires. A program's own context has usually ended at shutdown, for example by a signal. So close like this:
 //
-//	defer c.Close(context.WithoutCancel(ctx))
+//	defer func() {
+//		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+//		defer cancel()
+//		_ = c.Close(ctx)
+//	}()
 func (c *Client) Close(ctx context.Context) error {
 	c.mu.Lock()
 	if c.closing || c.final != nil { // the client has ended, or another Close is in progress

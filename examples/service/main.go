@@ -35,7 +35,11 @@ func run(ctx context.Context, options client.Options, address string, out *log.L
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close(context.Background()) }()
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // the servers may be down
+		defer cancel()
+		_ = c.Close(ctx)
+	}()
 	ctx, fail := context.WithCancelCause(ctx)
 	var all sync.WaitGroup
 	defer all.Wait()

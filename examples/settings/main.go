@@ -8,6 +8,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/environment"
@@ -38,7 +39,11 @@ func run(ctx context.Context, options client.Options, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close(context.Background()) }()
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // the servers may be down
+		defer cancel()
+		_ = c.Close(ctx)
+	}()
 
 	current := Settings{Workers: 1, Sender: "mailer@example.org"}
 	return recipes.Follow(ctx, c, "/settings/mailer", func(s Settings, err error) {

@@ -121,6 +121,7 @@ func (o *Options) Monitor() monitor.Options {
 		MemberList:    o.MemberList,
 		ClientRules:   o.ClientRules,
 		Version:       o.Version,
+		Program:       o.Program,
 		Certificates:  o.Certificates,
 		Log:           o.Log,
 		HasZero:       o.ServerZero && o.MemberList.ZooKeeper == nil, // with a zoo.cfg, scripts expect commands to print 256

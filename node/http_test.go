@@ -155,6 +155,7 @@ func TestMetricsAndHealth(t *testing.T) {
 			}
 		}
 		leaders += strings.Count(text, "\nis_leader 1\n")
+		require.Contains(t, text, "\nzabkeeper_build_info{version=\"test\"} 1\n")
 		for _, path := range []string{"/livez", "/readyz"} {
 			if status, text := fetch(t, n, path); status != http.StatusOK {
 				t.Errorf("%s of a serving server: %d %s", path, status, text)

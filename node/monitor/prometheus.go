@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"runtime/debug"
@@ -80,6 +81,8 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 		}
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, value)
 	}
+	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("zabkeeper_build_info", "Always 1, with the version of zabkeeper as a label.",
+		[]string{"version"}, nil), prometheus.GaugeValue, 1, cmp.Or(c.m.opt.Program, c.m.opt.Version))
 	status := c.m.status()
 	flag("is_leader", "1 on the leader and on a standalone server, otherwise 0.", status.role().Leads())
 	flag("is_serving", "1 while the server serves clients, otherwise 0.", status.Mode == state.ReadWrite)

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"slices"
 
 	"github.com/rs/zerolog"
 
@@ -69,9 +70,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	} else if outdated != nil {
 		more = append(more, config.Problem{What: outdated.Error()})
 	}
-	if err := p.refuseEmptyAmongZooKeepers(ctx); err != nil {
-		mistakes = append(mistakes, config.Problem{What: err.Error()})
-	}
+	mistakes = slices.Concat(mistakes, ProblemsIn(p.refuseEmptyAmongZooKeepers(ctx)), ProblemsIn(p.checkLateWrites()))
 	if err != nil {
 		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "the server cannot take the place of ZooKeeper: " + err.Error()})
 	}

@@ -56,6 +56,24 @@ func (p *Plan) awaitZooKeeperEnd(ctx context.Context, limit time.Duration) error
 	}
 }
 
+// checkLateWrites returns an error if this server runs alone, and lacks writes that ZooKeeper has
+// made after the takeover. A cluster's quorum may depend on a member, so that one always starts.
+func (p *Plan) checkLateWrites() error {
+	if len(p.Table.Rows) > 1 {
+		return nil
+	}
+	return directoriesOf(p.Config).CheckLateWrites()
+}
+
+// watchZooKeeper returns a channel that tells a server that runs alone why it must stop, if the
+// ZooKeeper that it has replaced turns out to run.
+func (p *Plan) watchZooKeeper(ctx context.Context) <-chan error {
+	if len(p.Table.Rows) > 1 {
+		return nil
+	}
+	return directoriesOf(p.Config).WatchLog(ctx)
+}
+
 // explainLock adds advice to the error of a locked directory, and returns any other unchanged.
 func explainLock(err error) error {
 	if errors.Is(err, vfs.ErrLocked) {

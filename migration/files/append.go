@@ -2,7 +2,6 @@ package files
 
 import (
 	"errors"
-	"fmt"
 	"hash/adler32"
 	"path/filepath"
 
@@ -27,7 +26,7 @@ type Log struct {
 // same name, which is safe because such a file has no complete transaction.
 func (l *Log) Append(zxid int64, entry []byte) error {
 	if l.file == nil {
-		f, err := l.FS.Create(filepath.Join(l.Folder, fmt.Sprintf("log.%x", uint64(zxid))))
+		f, err := l.FS.Create(filepath.Join(l.Folder, LogName(zxid)))
 		if err != nil {
 			return err
 		}

@@ -140,7 +140,7 @@ func (d *Directory) list(folder string) error {
 		case err != nil:
 		case kind == "snapshot":
 			d.snapshots = append(d.snapshots, f)
-		case kind == "log":
+		case kind == "log" && !IsBlock(d.fs, f.path):
 			d.logs = append(d.logs, f)
 		}
 	}
@@ -151,6 +151,7 @@ func (d *Directory) list(folder string) error {
 type Found struct {
 	Snapshot string   // the snapshot's path; "" if the logs begin with the first transaction of all
 	Zxid     int64    // the last transaction
+	End      End      // where the logs end
 	Sessions int      // how many sessions have not ended
 	Skipped  []string // what was skipped, and why
 	// LostACLs are the znodes whose access list is neither in the snapshot nor in a log.
@@ -262,7 +263,9 @@ func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) err
 	last, highestLogged := after, int64(0)
 	for _, f := range d.logsFrom(after + 1) {
 		highestLogged = max(highestLogged, f.zxid-1)
-		torn, err := d.readLog(f.path, func(_ *logReader, zxid int64, entry []byte) error {
+		found.End = End{Log: filepath.Base(f.path), Offset: headerBytes}
+		torn, err := d.readLog(f.path, func(l *logReader, zxid int64, entry []byte) error {
+			found.End.Offset = l.afterEntry()
 			highestLogged = max(highestLogged, zxid)
 			if zxid <= last {
 				return nil
@@ -281,7 +284,7 @@ func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) err
 			return err
 		}
 	}
-	found.Zxid = last
+	found.Zxid, found.End.Zxid = last, last
 	if highestLogged < after && !d.Incomplete && !d.WithoutLog {
 		return fmt.Errorf("%w: there is no log of those after 0x%x", ErrMissing, after)
 	}

@@ -67,9 +67,12 @@ func (l *logReader) run(each func(zxid int64, entry []byte) error) error {
 		if err := each(txn.Zxid, zookeeper.Outcome(l.entry)); err != nil {
 			return err
 		}
-		l.at += entryHeaderBytes + int64(len(l.entry)) + 1
+		l.at = l.afterEntry()
 	}
 }
+
+// afterEntry returns the position after the current entry.
+func (l *logReader) afterEntry() int64 { return l.at + entryHeaderBytes + int64(len(l.entry)) + 1 }
 
 // readHeader fills the header of the log or of an entry. If the log ends before that, it returns false, with a
 // tornError unless only zeros were left. A failed read is no end of the log, because transactions may follow.

@@ -2,34 +2,74 @@ package replace
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
+	"github.com/zabkeeper/zabkeeper/migration/files"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
 const fenceText = `zabkeeper has taken the place of ZooKeeper here. ZooKeeper takes this file for its newest log, and does not start with
 it. Otherwise, clients would lose what they have written since. ZooKeeper's other files are as it left them.
 zabkeeper's data is in %s.
 
-To go back to ZooKeeper without what clients have written since: stop zabkeeper, remove this file, and start ZooKeeper.
+To go back to ZooKeeper without what clients have written since: stop zabkeeper, remove this file and the empty directory
+%s beside it, and start ZooKeeper.
 To keep that, see "The way back to ZooKeeper" in zabkeeper's documentation, docs/migrate/migrating-back.md.
 `
 
-// writeFence durably fences ZooKeeper's files, so that ZooKeeper cannot start with them.
-func (o *Options) writeFence() error {
-	text := fmt.Appendf(nil, fenceText, o.Place.Data)
-	if err := vfs.WriteFile(o.fileSystemFor(o.logs()), o.fenceFile(), text); err != nil {
+// writeFence durably fences the files of a standalone ZooKeeper, whose logs have the given end. It
+// changes nothing if they have grown since they were read.
+func (o *Options) writeFence(end files.End) error {
+	if end.Advance(o.logs(), func(*zookeeper.Transaction) {}) != end {
+		return o.stillRuns()
+	}
+	text := fmt.Appendf(nil, fenceText, o.Place.Data, end.NextLog())
+	err := vfs.WriteFile(o.fileSystemFor(o.logs()), o.fenceFile(), text)
+	if err == nil {
+		err = o.blockNextLog(end)
+	}
+	if err != nil {
 		return fmt.Errorf("could not fence ZooKeeper's files: %w", err)
 	}
-	return o.markReplaced()
+	record, _ := json.Marshal(end) // never fails
+	return o.writeReplaced(string(record) + "\n")
+}
+
+// blockNextLog puts a directory where ZooKeeper would create its next log. That stops a ZooKeeper
+// that runs, but has written nothing since its start.
+func (o *Options) blockNextLog(end files.End) error {
+	next := filepath.Join(o.logs(), end.NextLog())
+	if _, err := o.fs().Stat(next); err != nil { // ZooKeeper may have begun that log before a crash
+		if err := o.fs().MkdirAll(next); err != nil {
+			return err
+		}
+	}
+	return o.fs().SyncDir(o.logs())
+}
+
+// removeBlocks removes what blockNextLog has created in an earlier run.
+func (o *Options) removeBlocks() error {
+	names, err := o.fs().List(o.logs())
+	for _, name := range names {
+		if path := filepath.Join(o.logs(), name); strings.HasPrefix(name, "log.") && files.IsBlock(o.fs(), path) {
+			err = errors.Join(err, o.fs().Remove(path))
+		}
+	}
+	return err
 }
 
 // markReplaced writes replacedFile, which records that ZooKeeper's files were fenced.
-func (o *Options) markReplaced() error {
-	return vfs.WriteFile(o.Disk.FS, o.Disk.Dir+"/"+replacedFile, []byte("This server has taken the place of ZooKeeper.\n"))
+func (o *Options) markReplaced() error { return o.writeReplaced("") }
+
+func (o *Options) writeReplaced(logEnd string) error {
+	return vfs.WriteFile(o.Disk.FS, o.Disk.Dir+"/"+replacedFile, []byte("This server has taken the place of ZooKeeper.\n"+logEnd))
 }
 
 // folderOwnerFS creates files that everybody can read, and gives them the same owner as the folder. So the user who

@@ -62,7 +62,8 @@ const (
 // ErrBoth is returned if ZooKeeper has run again after it was replaced.
 var ErrBoth = errors.New("both ZooKeeper and zabkeeper have data here")
 
-// replacedFile exists in zabkeeper's data directory if it has replaced ZooKeeper there.
+// replacedFile exists in zabkeeper's data directory if it has replaced ZooKeeper there. After a
+// standalone ZooKeeper, its second line is a files.End.
 const replacedFile = "replaced"
 
 // Owner finds out whose data is in the directory.
@@ -99,6 +100,9 @@ func (p Place) isUnfenced() bool {
 func (o *Options) discardEarlierRun() error {
 	if !o.isUnfenced() {
 		return nil
+	}
+	if err := o.removeBlocks(); err != nil {
+		return err
 	}
 	return datadir.Discard(o.Disk.FS, o.Disk.Dir)
 }
@@ -143,7 +147,7 @@ func (p Place) Folders() (found []string, err error) {
 		}
 		isZooKeepers := func(e os.DirEntry) bool {
 			name := strings.TrimPrefix(e.Name(), files.UndonePrefix)
-			return strings.HasPrefix(name, "snapshot.") || strings.HasPrefix(name, "log.") && name != files.ClosedLog
+			return strings.HasPrefix(name, "snapshot.") || strings.HasPrefix(name, "log.") && name != files.ClosedLog && !e.IsDir()
 		}
 		if slices.ContainsFunc(entries, isZooKeepers) && !slices.Contains(found, dir) {
 			found = append(found, dir)

@@ -80,7 +80,7 @@ func TestClosedFilesWithALostACL(t *testing.T) {
 	opts.Log = zerolog.New(&log)
 	crash := errors.New("a crash after the first snapshot and the fence")
 	interrupted := &datadir.Beginning{Fill: func(d *datadir.Dir) error {
-		return errors.Join(os.WriteFile(filepath.Join(d.SnapDir(), "snapshot.0000000100000000"), nil, 0o600), opts.writeFence(), crash)
+		return errors.Join(os.WriteFile(filepath.Join(d.SnapDir(), "snapshot.0000000100000000"), nil, 0o600), opts.writeFence(files.End{Zxid: 1 << 40}), crash)
 	}}
 	if err := datadir.Create(opts.Disk.FS, opts.Disk.Dir, datadir.Options{ServerID: 1}, interrupted); !errors.Is(err, crash) {
 		t.Fatal(err)

@@ -74,7 +74,8 @@ const (
 	closedText = `
 zabkeeper's data is beside this folder. ZooKeeper's own files are as the ensemble left them, and outdated since then.
 To go back without what clients have written since: stop zabkeeper on all servers, replace the content of this file by the
-number %d on each of them, and start ZooKeeper. To keep that, see docs/migrate/migrating-back.md.
+number %d on each of them, remove any empty directory log.* among ZooKeeper's logs, and start ZooKeeper.
+To keep that, see docs/migrate/migrating-back.md.
 
 `
 	foundingKey = "founding "

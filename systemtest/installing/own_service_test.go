@@ -151,7 +151,8 @@ func TestOwnService(t *testing.T) {
 			m.requireReplaced("zookeeper", c.user, tree)
 			m.await("systemctl is-active broker")
 
-			m.run("rm " + c.data + "/version-2/log.7fffffffffffffff") // a standalone server has switched at once
+			// A standalone server has switched at once.
+			m.run("rm " + c.data + "/version-2/log.7fffffffffffffff; rmdir " + c.data + "/version-2/log.*/")
 			m.follow(recipe(t, "Go back before the switch"))
 			require.Equal(t, tree, m.protectedTree())
 			m.run("! grep -sx zabkeeper /proc/[0-9]*/comm")

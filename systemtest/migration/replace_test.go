@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -69,7 +70,7 @@ func replaceStandalone(t *testing.T, configuration compatibility.Configuration) 
 	new.Kill()
 
 	if _, err := compatibility.StartZooKeeper(dir, ports[0], configuration); err == nil ||
-		configuration.Jars == "" && !strings.Contains(err.Error(), "log.7fffffffffffffff") { // the other version has no logger
+		configuration.Jars == "" && !strings.Contains(err.Error(), "(Is a directory)") { // the other version has no logger
 		t.Errorf("ZooKeeper on closed files: %v", err)
 	}
 	again := startIn(t, compatibility.StartZabkeeper, dir, ports[0], configuration)
@@ -82,13 +83,25 @@ func replaceStandalone(t *testing.T, configuration compatibility.Configuration) 
 		t.Fatalf("files that close ZooKeeper's: %v", closing)
 	}
 	require.NoError(t, os.Remove(closing[0]))
-	startIn(t, compatibility.StartZooKeeper, dir, ports[0], configuration).Kill()
+	removeBlocks(t, dir)
+	back := startIn(t, compatibility.StartZooKeeper, dir, ports[0], configuration)
+	_, err = connect(t, back.Address).Create(t.Context(), "/back", nil, client.CreateOptions{})
+	require.NoError(t, err)
+	back.Kill()
 	if _, err := compatibility.StartZabkeeper(dir, ports[0], configuration); err == nil ||
 		!strings.Contains(err.Error(), "both ZooKeeper and zabkeeper have data here") {
 		t.Errorf("after ZooKeeper has run again: %v", err)
 	}
 	require.NoError(t, os.Remove(dir+"/data/identity"))
 	startIn(t, compatibility.StartZabkeeper, dir, ports[0], configuration)
+}
+
+// removeBlocks runs the manual's command for the directories that block ZooKeeper's next log.
+func removeBlocks(t *testing.T, dir string) {
+	t.Helper()
+	removed, err := exec.Command("find", dir, "-name", "log.*", "-type", "d", "-print", "-delete").CombinedOutput()
+	require.NoError(t, err, string(removed))
+	require.Contains(t, string(removed), "version-2/log.")
 }
 
 // startIn starts a server that ends with the test.
@@ -172,7 +185,8 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 	debians.Jars = "" // it has a logger
 	back, err := compatibility.StartZooKeepers(dir, ports, debians)
 	kill(back)
-	if err == nil || !strings.Contains(err.Error(), "Found zabkeeper has taken the place of this ZooKeeper") {
+	// Only a founder has the directory, which ZooKeeper meets first.
+	if err == nil || !regexp.MustCompile(`Is a directory|Found zabkeeper has taken the place of this ZooKeeper`).MatchString(err.Error()) {
 		t.Errorf("ZooKeepers on closed files: %v", err)
 	}
 	if singly {
@@ -196,8 +210,11 @@ func replaceEnsemble(t *testing.T, singly bool, configuration compatibility.Conf
 			t.Fatalf("%s has %s, %v", file, text, err)
 		}
 	}
+	removeBlocks(t, dir)
 	back, err = compatibility.StartZooKeepers(dir, ports, configuration)
 	t.Cleanup(func() { kill(back) })
+	require.NoError(t, err)
+	_, err = connect(t, addresses(back)...).Create(t.Context(), "/back", nil, client.CreateOptions{})
 	require.NoError(t, err)
 	// Later writes may have gone to the new cluster.
 	if _, ok, err := connect(t, addresses(back)...).Exists(t.Context(), writer.Acknowledged()[0]); !ok || err != nil {

@@ -181,8 +181,12 @@ func (m *Memory) List(dir string) ([]string, error) {
 	dir = path.Clean(dir)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, err := m.lookup("list", dir); err != nil {
+	n, err := m.lookup("list", dir)
+	if err != nil {
 		return nil, err
+	}
+	if !n.dir {
+		return nil, &fs.PathError{Op: "list", Path: dir, Err: syscall.ENOTDIR}
 	}
 	var found []string
 	for name := range m.names {

@@ -25,8 +25,8 @@ type Container struct {
 	User     int    // user ID that owns the volumes and runs the server
 	Warnings Problems
 
-	// LogWithData is set if Log is merely where ZooKeeper kept its logs, and that directory may not outlive the
-	// container. The server then creates its new log in Data.
+	// LogWithData is set if Log may not outlive the container. It then only says where earlier logs are, and the
+	// server keeps its own log in Data.
 	LogWithData bool
 
 	origins []string // the variable that each line of Text comes from

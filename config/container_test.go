@@ -241,12 +241,22 @@ func TestLogInDeclaredVolume(t *testing.T) {
 	}
 }
 
-// TestOwnLogOutsideOfVolumes: an earlier version has put the log there, and it stays there.
+// TestNamedLogOutsideOfVolumes: the data would survive the container, but its latest writes would not.
+func TestNamedLogOutsideOfVolumes(t *testing.T) {
+	for mounts, withData := range map[string]bool{"/data": true, "/data /txn": false, "": false} {
+		c, err := ChooseContainer([]string{"ZOO_DATA_LOG_DIR=/txn"}, volumes(strings.Fields(mounts)...))
+		if err != nil || c.Log != "/txn" || c.LogWithData != withData {
+			t.Errorf("with the volumes %q: got %+v, %v", mounts, c, err)
+		}
+	}
+}
+
+// TestOwnLogOutsideOfVolumes: an earlier version has put the log there, so the server moves it.
 func TestOwnLogOutsideOfVolumes(t *testing.T) {
 	container := afterStart(&Container{Data: confluentImage.data}, confluentImage.data)
 	container.Read = readerOf(map[string]string{confluentImage.log + "/zabkeeper/lock": ""})
 	c, err := ChooseContainer([]string{"ZOOKEEPER_CLIENT_PORT=2181"}, container)
-	if err != nil || c.Log != confluentImage.log || !strings.Contains(c.Warnings.Error(), "in no volume") {
+	if err != nil || c.Log != confluentImage.log || !c.LogWithData {
 		t.Errorf("got %+v, %v", c, err)
 	}
 }

@@ -51,6 +51,7 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.SnapshotCountSet] = true
 	reached[&c.SnapshotBytesSet] = true
 	reached[&c.ResultHistoryBytesSet] = true
+	reached[&c.NoAutocreate] = true        // only a zoo.cfg sets it
 	reached[&c.ServerLogin] = true         // only a zoo.cfg sets it
 	reached[&c.SASL.InheritsLogins] = true // only a zoo.cfg sets it
 	reached[&c.SASL.EarlierLogins] = true  // the data directory decides it

@@ -32,3 +32,25 @@ func TestRelativePathsInZooCfg(t *testing.T) {
 		t.Errorf("a file as dataDir: %v", err)
 	}
 }
+
+func TestDirectoryThatJavaWouldFind(t *testing.T) {
+	for _, c := range []struct{ written, entries, want string }{
+		{"données", "", "données"},
+		{"données", "donnÃ©es/version-2", "donnÃ©es"},
+		{"données", "donnÃ©es/identity données/myid", "donnÃ©es"},
+		{"données", "données/identity donnÃ©es/version-2", "données"},
+		{"données", "données/version-2 donnÃ©es/version-2", "données"},
+		{"donn\xe9es", "données/version-2", "données"},
+	} {
+		t.Chdir(t.TempDir())
+		for entry := range strings.FieldsSeq(c.entries) {
+			require.NoError(t, os.MkdirAll(filepath.Dir(entry), 0o700))
+			require.NoError(t, os.WriteFile(entry, []byte("1"), 0o600))
+		}
+		require.NoError(t, os.WriteFile("zoo.cfg", []byte("clientPort=2181\ndataDir="+c.written+"\ndataLogDir="+c.written), 0o600))
+		config, _, _, err := LoadZooCfg("zoo.cfg")
+		require.NoError(t, err)
+		require.Equal(t, []string{c.want, c.want}, []string{config.Data, config.DataLogDir}, c.entries)
+	}
+	require.Contains(t, javaNames("données"), "donn??es")
+}

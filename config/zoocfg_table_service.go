@@ -110,13 +110,14 @@ var zooStorage = []zooKey{
 	{"serializeLastProcessedZxid.enabled", "3.9", inFileOrFlag, trueRule, "true", "ZooKeeperServer", needless(ownFormat)},
 	{"digest.enabled", "3.6", inFileOrFlag, trueRule, "true", "ZooKeeperServer", needless("servers always compare their trees")},
 	{"closeSessionTxn.enabled", "3.6", inFileOrFlag, trueRule, "true", "ZooKeeperServer", needless(ownFormat)},
-	{"db.autocreate", "3.6", inFileOrFlag, trueRule, "true", "FileTxnSnapLog",
-		unsupported("a server without data starts as well; in an ensemble, it has no vote until it has copied the others'", "")},
-	{"datadir.autocreate", "3.5", inFileOrFlag, trueRule, "true", "FileTxnSnapLog",
-		unsupported("missing directories are created, also if their disk is not mounted", "")},
+	{"db.autocreate", "3.6", inFileOrFlag, trueRule, "true", "FileTxnSnapLog", autocreate},
+	{"datadir.autocreate", "3.5", inFileOrFlag, trueRule, "true", "FileTxnSnapLog", autocreate},
 	{"test.", "3.9", inFileOrFlag, anyTextRule, "", "ZKDatabase", needless(forTests)},
 	{"testingonly.", "3.4", inFileOrFlag, anyTextRule, "", "Leader.lead", needless(forTests)},
 }
+
+var autocreate = handledBy("if false, a server without data begins an empty tree only if `dataDir` has `version-2` or `initialize`").
+	except("an empty member of an ensemble starts in any case, and copies the others' data")
 
 var zooNetwork = []zooKey{
 	{"serverCnxnFactory", "3.4", inFileOrFlag, anyTextRule, "NIOServerCnxnFactory", "ServerCnxnFactory.createFactory",

@@ -133,6 +133,7 @@ func (n *Node) createEngine(rec zab.Recovered) {
 		TableHash:        o.TableHash,
 		TableDiffers:     o.TableDiffers,
 		ReadTable:        o.ReadTable,
+		OnMembers:        o.OnMembers,
 		Replica:          n.replicaOptions(random),
 		SnapshotRecords:  o.SnapshotRecords,
 		SnapshotBytes:    o.SnapshotBytes,

@@ -65,10 +65,10 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 	}
 	survey, err := p.dryRunReplacement()
 	mistakes, more := p.checkMachine(ctx, survey != nil || err != nil)
-	if outdated := p.outdatedFiles(); outdated != nil && len(t.Rows) == 1 {
-		mistakes = append(mistakes, config.Problem{What: outdated.Error()})
-	} else if outdated != nil {
-		more = append(more, config.Problem{What: outdated.Error()})
+	if len(t.Rows) == 1 {
+		mistakes = append(mistakes, ProblemsIn(p.whyNoBootstrap())...)
+	} else {
+		more = append(more, ProblemsIn(p.whyNoBootstrap())...)
 	}
 	mistakes = slices.Concat(mistakes, ProblemsIn(p.refuseEmptyAmongZooKeepers(ctx)), ProblemsIn(p.checkLateWrites()))
 	if err != nil {

@@ -22,14 +22,14 @@ import (
 // error, so the caller must always close a lock that is not nil.
 func (p *Plan) prepare(ctx context.Context, o *node.Options, ports *ports) (io.Closer, error) {
 	c := p.Config
+	if err := p.keepFromBootstrap(o); err != nil {
+		return nil, err
+	}
 	if err := ensureParent(o.DataDir); err != nil {
 		return nil, err
 	}
 	if p.Join != "" {
 		joinedTable.copyInside(c.Data)
-	}
-	if err := p.keepFromBootstrap(o); err != nil {
-		return nil, err
 	}
 	lock, err := p.openDataDirs(o)
 	if err == nil {
@@ -57,8 +57,8 @@ func (p *Plan) dataDirSettings() datadirs.Settings {
 		ZooCfg:       p.ZooCfg != "" && p.Container == nil,
 		Alternatives: p.alternatives,
 	}
-	if p.Container != nil && p.Container.LogWithData { // dataLogDir then only says where ZooKeeper's logs are
-		s.LogDir = ""
+	if p.Container != nil && p.Container.LogWithData { // dataLogDir then only says where earlier logs are
+		s.LogDir, s.Fleeting = "", p.Config.DataLogDir
 	}
 	return s
 }

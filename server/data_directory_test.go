@@ -52,3 +52,27 @@ func TestAdviceNamesLinkedFolders(t *testing.T) {
 	err := withChownAdvice(&fs.PathError{Op: "open", Path: data + "/lock", Err: syscall.EACCES}, data)
 	require.ErrorContains(t, err, "give "+data+" and /disk2/zabkeeper to this user")
 }
+
+func TestAutocreate(t *testing.T) {
+	const servers = "server.1=127.0.0.1:2888:3888\nserver.2=127.0.0.2:2888:3888\n"
+	for _, key := range []string{"db.autocreate", "datadir.autocreate"} {
+		for entry, isNew := range map[string]bool{"lost+found": false, "version-2": true, "initialize": true} {
+			t.Chdir(t.TempDir())
+			require.NoError(t, errors.Join(os.MkdirAll("data/"+entry, 0o700), os.WriteFile("data/myid", []byte("1"), 0o600)))
+			settings := "dataDir=data\n" + key + "=false\n"
+
+			alone := resolveZooCfg(t, settings)
+			o := alone.nodeOptions(zerolog.Nop())
+			if err := alone.keepFromBootstrap(&o); isNew {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, key+"=false forbids an empty tree")
+			}
+
+			member := resolveZooCfg(t, settings+servers)
+			o = member.nodeOptions(zerolog.Nop())
+			require.NoError(t, member.keepFromBootstrap(&o))
+			require.Equal(t, !isNew, o.NoBootstrap, entry)
+		}
+	}
+}

@@ -123,7 +123,7 @@ func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	case p.Join != "":
 		return p.withCurrentMembers(ctx), nil
 	}
-	return p, nil
+	return p.withEarlierCluster(ctx)
 }
 
 var (

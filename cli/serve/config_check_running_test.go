@@ -20,7 +20,8 @@ func TestOnlyOptionsWithAnEffectStopAMove(t *testing.T) {
 		return compareWithRunning(startup{zoocfg: zoocfg}, running).Error()
 	}
 	require.Contains(t, warnings("-Dzookeeper.enforceQuota=true"), stops)
-	require.Contains(t, warnings("-Dzookeeper.datadir.autocreate=false"), "has no effect here")
-	require.NotContains(t, warnings("-Dzookeeper.datadir.autocreate=false"), stops)
-	require.Empty(t, warnings("-Dzookeeper.datadir.autocreate=true"))
+	require.Contains(t, warnings("-Dzookeeper.forceSync=no"), "has no effect here")
+	require.NotContains(t, warnings("-Dzookeeper.forceSync=no"), stops)
+	require.Contains(t, warnings("-Dzookeeper.datadir.autocreate=false"), stops)
+	require.Empty(t, warnings("-Dzookeeper.forceSync=yes"))
 }

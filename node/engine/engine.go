@@ -88,6 +88,8 @@ type Options struct {
 	// called outside the event loop: when a server with a different table connects, and while a member is missing. It
 	// may be nil.
 	ReadTable func() (members []Member, hash uint64)
+	// OnMembers is called when other members are committed. It may be nil.
+	OnMembers func()
 
 	Replica replica.Options
 	// ReadOnlyAfter is how long this server looks for a leader before it serves read-only clients. 0 means that it

@@ -62,6 +62,9 @@ func (e *Engine) handleEvent(event *zab.Event) {
 	case zab.MembersChanged:
 		e.noteMembership()
 		e.refreshPeers()
+		if e.opt.OnMembers != nil {
+			e.opt.OnMembers()
+		}
 	default: // nothing else
 	}
 }

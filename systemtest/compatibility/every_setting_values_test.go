@@ -31,9 +31,9 @@ var specialValues = map[string][]string{
 	"admin.commandURL":                         {"/zk", "x"},
 	"DigestAuthenticationProvider.superDigest": {"admin:lK75jTNcA+U9vtVEw5vB51mj/w4=", "x"},
 	"X509AuthenticationProvider.superUser":     {"CN=admin", "x"},
-	"db.autocreate":                            {"true", "TRUE", "no"},
 	"dataLogDir":                               {"DIR/logs", ""},
 	// With other values, ZooKeeper does not serve clients:
+	"db.autocreate":              {"true", "TRUE"},
 	"flushDelay":                 {"7", "0x10", "abc"},
 	"jute.maxbuffer":             {"4194304", "0x400000", "020000000", "abc", ""},
 	"nio.sessionlessCnxnTimeout": {"5000", "0x2000", "010000", "-1", "abc", ""},

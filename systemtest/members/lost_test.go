@@ -257,3 +257,30 @@ func TestJoinedServerFindsItsClusterAgain(t *testing.T) {
 	guest.awaitServing()
 	run(t, "node", "add", "--timeout=1m", "--server", first.Client, guest.Client)
 }
+
+// TestEmptiedFirstServerRejoins: its command names no other server, but it must not begin a second cluster.
+func TestEmptiedFirstServerRejoins(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t)
+	c.foundByCommands()
+	run(t, "create", "--server", c.two.Client, "/kept")
+	members := c.one.Data + ".nodes"
+	processes.Eventually(t, "the first server stores the members", func() bool {
+		_, err := os.Stat(members)
+		return err == nil
+	})
+	restartEmpty := func() {
+		c.one.Kill()
+		require.NoError(t, os.RemoveAll(c.one.Data))
+		c.one.serve("--client-address", c.one.Client)
+		c.one.awaitServing()
+	}
+	restartEmpty()
+	require.Contains(t, run(t, "ls", "--server", c.one.Client, "/"), "kept")
+
+	c.two.Kill()
+	c.three.Kill()
+	require.NoError(t, os.Remove(members))
+	restartEmpty()
+	require.NotContains(t, run(t, "ls", "--server", c.one.Client, "/"), "kept")
+}

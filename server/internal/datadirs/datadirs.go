@@ -20,7 +20,7 @@
 // the two have the same epochs and members, and the marks of their starts are missing.
 //
 // Contract: Find only reads, so 'config check' can predict a start even while a server is running. Open changes only
-// the link and the stamps. Neither of them moves or deletes a record.
+// the link and the stamps, and copies a log out of Settings.Fleeting. Neither of them deletes a record.
 package datadirs
 
 import (
@@ -43,6 +43,8 @@ type Settings struct {
 	Server zxid.ServerID
 	Data   string
 	LogDir string // dataLogDir; "" if it is not set
+	// Fleeting is a directory that may not outlive the container; "" for none. Open moves a log from there into Data.
+	Fleeting string
 	// ZooCfg says that the settings are a zoo.cfg, which can name a dataLogDir. An empty LogDir then means that the
 	// operator wants the log in Data.
 	ZooCfg bool

@@ -21,6 +21,7 @@ const (
 // kinds has the names of docs/reference/format.md, and those that ZooKeeper uses.
 var kinds = map[string]kind{
 	"myid":       operators,
+	"initialize": operators,
 	"lost+found": operators,
 
 	"lock":                 leftover,
@@ -46,6 +47,7 @@ var kinds = map[string]kind{
 	"earlier-logins":  serversData,
 	"replaced":        serversData,
 	"rehearsed":       serversData,
+	movedLog:          serversData,
 	"version-2":       serversData,
 }
 

@@ -24,9 +24,11 @@ func Open(s Settings) (found Found, lock io.Closer, err error) {
 		}
 		defer own.Close() //nolint:errcheck // the node locks it again
 	}
+	moved, moveErr := moveLogInside(s)
 	if found, err = Find(s); err != nil {
-		return found, nil, err
+		return found, nil, errors.Join(moveErr, err)
 	}
+	found.Warnings = append(found.Warnings, describeMove(s, moved, moveErr)...)
 	if lock, err = found.lockLog(); err != nil {
 		return found, nil, fmt.Errorf("the log in %s cannot be used: %w", found.Target, err)
 	}

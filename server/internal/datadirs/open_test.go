@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/node/disk"
 )
 
 func TestServerStartsOnAFullDisk(t *testing.T) {
@@ -66,4 +68,23 @@ func TestPredictReadsOnlyTheEndOfALoneLog(t *testing.T) {
 	m.do("start; load; end; echo damaged >data/log/log.0000000000000000")
 	_, err := Predict(m.settings)
 	require.NoError(t, err)
+}
+
+func TestLogLeavesAFleetingDirectory(t *testing.T) {
+	for name, steps := range map[string]string{
+		"at once":                   "run a",
+		"after an unfinished copy":  "run a; mkdir data/log.moved; touch data/log.moved/log.0000000000000000",
+		"after the link is removed": "run a; cp -RLp data/log data/log.moved; rm data/log",
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMachine(t)
+			m.crashes = true
+			m.do(steps)
+			m.settings.Fleeting, m.settings.LogDir, m.settings.ZooCfg = m.settings.LogDir, "", false
+			m.do("run b; rm -r txn; start")
+			defer m.end(true)
+			require.Empty(t, m.found.Target)
+			require.Equal(t, 2, disk.ClientNodes(m.state.Tree))
+		})
+	}
 }

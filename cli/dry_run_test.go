@@ -26,7 +26,7 @@ var dryRuns = map[string][]string{
 		"--path /app DATA used",
 	},
 	"import":  {"empty", "--replace used", "ZOOKEEPER empty", "SERVER empty"},
-	"migrate": {"--finish ZOOKEEPER following"},
+	"migrate": {"--ensemble-stopped --finish ZOOKEEPER following"},
 }
 
 const dryRunExport = `{"path":"/app","text":"exported"} {"path":"/app/entry-0000000005"}`

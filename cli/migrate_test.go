@@ -27,9 +27,11 @@ func TestDryRunOfFinishChangesNothing(t *testing.T) {
 	require.NoError(t, copier.Copied(1))
 
 	status, _, stderr = run("", args...)
+	require.Equal(t, 1, status, stderr)
+	require.Contains(t, stderr, "0x4f, and any later writes would be lost")
+	status, _, stderr = run("", append(args, "--ensemble-stopped")...)
 	require.Zero(t, status, stderr)
 	require.Contains(t, stderr, "would take over at transaction 0x4f")
-	require.Contains(t, stderr, "0x4f, and any later writes are lost. All ZooKeepers must be stopped")
 	after, err := copier.Status()
 	require.NoError(t, err)
 	require.Equal(t, wire.MirrorFollowing, after.Phase)

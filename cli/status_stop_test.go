@@ -38,7 +38,7 @@ func TestMayStopSucceedsOnlyWhenConfirmed(t *testing.T) {
 		{"leader", yes, yes, "2", 0, "server 2 may stop: fine\n"},
 		{"leader", yes, no, "2", 1, "do not stop server 2: server 3 lags\n"},
 		{"leader", blocked, pending, "1", 1, "do not stop server 1: a port is closed"},
-		{"leader", rejected, rejected, "1", 0, "server 1 may not come back"},
+		{"leader", rejected, rejected, "1", 4, "server 1 may not come back"},
 		{"leader", yes, "", "2", 1, "no longer leads"},
 		{"leader", yes, `{"number":1,"leader":3}`, "2", 1, "no longer leads"},
 		{"leader", old, yes, "1", 1, "it is the only server"},
@@ -88,8 +88,13 @@ func TestStatusReportsReloads(t *testing.T) {
 		require.NoError(t, err)
 		require.JSONEq(t, want.row, string(row))
 
-		status, stdout, stderr = run("", "status", address, "--may-stop", "1", "-o", "json")
+		status, stdout, stderr = run("", "status", address, "--may-stop", "1", "--for-good")
 		require.Zero(t, status, stderr)
+		require.Contains(t, stdout, "server 1 may stop")
+
+		status, stdout, stderr = run("", "status", address, "--may-stop", "1", "-o", "json")
+		require.Equal(t, 4*want.warnings, status, stderr)
+		require.Equal(t, status == 0, strings.Contains(stdout, `"may_stop":true`), stdout)
 		require.Contains(t, stdout, `"warnings":[`)
 		require.Equal(t, want.warnings, strings.Count(stdout, `{"code":"reload_failed","text":"server 1 may not come back`), stdout)
 		require.Equal(t, want.warnings, strings.Count(stderr, "Warning: "), stderr)

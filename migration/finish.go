@@ -20,13 +20,14 @@ var (
 		"or 'zabkeeper migrate' was stopped before the ensemble ended")
 	errNoFence = errors.New("this directory has the beginning of a migration, " +
 		"but not the transaction that ends the ensemble")
+	errNoProof = errors.New("this directory does not prove that the ensemble has ended")
 )
 
 // Finish completes the copy from the logs of an ensemble that has ended, and lets the cluster take over. If the logs
 // show a migration that has not ended the ensemble, it returns an error and changes nothing, unless that attempt is
-// long over (see checkAbandoned). In all other cases in which the logs do not prove the ensemble's end, it calls Warn
-// and continues.
-func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
+// long over (see checkAbandoned). In all other cases in which the logs do not prove the ensemble's end, the operator
+// must have confirmed that it is stopped.
+func (c *Copier) Finish(dir *files.Directory, isStopped bool) (files.Found, error) {
 	status, err := c.Status()
 	if err != nil {
 		return files.Found{}, err
@@ -34,7 +35,7 @@ func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
 	if status.Phase != wire.MirrorFollowing {
 		return files.Found{}, errNotCopy
 	}
-	if found, err := c.CheckFinish(dir, status.Zxid); err != nil {
+	if found, err := c.CheckFinish(dir, status.Zxid, isStopped); err != nil {
 		return found, err
 	}
 	found, err := dir.Replay(status.Zxid, c)
@@ -45,7 +46,7 @@ func (c *Copier) Finish(dir *files.Directory) (files.Found, error) {
 }
 
 // CheckFinish is a dry run of Finish, for a copy that ends with the given transaction.
-func (c *Copier) CheckFinish(dir *files.Directory, copied int64) (files.Found, error) {
+func (c *Copier) CheckFinish(dir *files.Directory, copied int64, isStopped bool) (files.Found, error) {
 	found, err := dir.Replay(copied, files.Discard{})
 	if errors.Is(err, files.ErrMissing) {
 		err = fmt.Errorf("%w; use the dataLogDir, or the directory of another old server", err)
@@ -62,9 +63,9 @@ func (c *Copier) CheckFinish(dir *files.Directory, copied int64) (files.Found, e
 	}
 	// A later epoch may mean that an operator has brought the ensemble back.
 	hasEnded := attempt.Fenced != 0 && zxid.Zxid(attempt.Fenced).Epoch() == zxid.Zxid(found.Zxid).Epoch()
-	if !hasEnded && c.Warn != nil {
-		c.Warn(fmt.Sprintf("this directory does not prove that the ensemble has ended. Its last transaction is 0x%x, "+
-			"and any later writes are lost. All ZooKeepers must be stopped, and stay stopped", found.Zxid))
+	if !hasEnded && !isStopped {
+		return found, fmt.Errorf("%w. Its last transaction is 0x%x, and any later writes would be lost. "+
+			"If all ZooKeepers are stopped for good, and no directory has a later transaction, add --ensemble-stopped", errNoProof, found.Zxid)
 	}
 	c.warnOfOtherTarget(announcedClients(attempt.Members))
 	return found, nil

@@ -62,8 +62,8 @@ func logOf(t *testing.T, story, members string) (dir *files.Directory, copied, l
 
 func TestFinishCompletesOnlyASwitchThatTookPlace(t *testing.T) {
 	for name, c := range map[string]struct {
-		log                     string
-		running, refused, warns bool
+		log                        string
+		running, refused, unproven bool
 	}{
 		"the fence is in the log":           {log: "wa|wf"},
 		"the copy has the fence":            {log: "waf|"},
@@ -76,9 +76,9 @@ func TestFinishCompletesOnlyASwitchThatTookPlace(t *testing.T) {
 		"another reconfig is no fence":      {log: "wa|r", refused: true},
 		"an earlier fence was undone":       {log: "waf+wa|w", refused: true},
 		"follow goes on beside ZooKeeper":   {log: "waxw|", running: true, refused: true},
-		"only follow":                       {log: "w|ww", warns: true},
-		"follow after an abandoned attempt": {log: "waxw|w", warns: true},
-		"the ensemble was brought back":     {log: "waf+w|w", warns: true},
+		"only follow":                       {log: "w|ww", unproven: true},
+		"follow after an abandoned attempt": {log: "waxw|w", unproven: true},
+		"the ensemble was brought back":     {log: "waf+w|w", unproven: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			members := ""
@@ -92,11 +92,15 @@ func TestFinishCompletesOnlyASwitchThatTookPlace(t *testing.T) {
 			copier := copierFor(t, embedded.Start(t))
 			require.NoError(t, copier.Begin())
 			require.NoError(t, copier.Copied(copied))
-			var warnings []string
-			copier.Warn = func(text string) { warnings = append(warnings, text) }
+			if c.unproven {
+				_, err := copier.Finish(dir, false)
+				require.ErrorIs(t, err, errNoProof)
+				require.ErrorContains(t, err, fmt.Sprintf("0x%x", last))
+			}
 
-			_, dryErr := copier.CheckFinish(dir, copied)
-			found, finishErr := copier.Finish(dir)
+			isStopped := c.unproven || c.refused // the confirmation overrules no evidence
+			_, dryErr := copier.CheckFinish(dir, copied, isStopped)
+			found, finishErr := copier.Finish(dir, isStopped)
 			require.Equal(t, dryErr, finishErr)
 			status, err := copier.Status()
 			require.NoError(t, err)
@@ -109,12 +113,6 @@ func TestFinishCompletesOnlyASwitchThatTookPlace(t *testing.T) {
 			require.NoError(t, finishErr)
 			require.Equal(t, last, found.Zxid)
 			require.Equal(t, wire.MirrorNone, status.Phase)
-			if !c.warns {
-				require.Empty(t, warnings)
-				return
-			}
-			require.Len(t, warnings, 2)
-			require.Contains(t, warnings[1], fmt.Sprintf("0x%x", last))
 		})
 	}
 }
@@ -127,7 +125,7 @@ func TestFinishWarnsOfASwitchToOtherServers(t *testing.T) {
 		dir, copied, _ := logOf(t, "wa|wf", members)
 		var warnings []string
 		copier.Warn = func(text string) { warnings = append(warnings, text) }
-		_, err := copier.CheckFinish(dir, copied)
+		_, err := copier.CheckFinish(dir, copied, false)
 		require.NoError(t, err)
 		require.Len(t, warnings, want)
 		for _, text := range warnings {

@@ -30,6 +30,7 @@ import (
 func newLeadCommand(env *cluster.Environment) *cobra.Command {
 	var join serve.Flags
 	var quorum quorumFlags
+	var forward forwardFlags
 	var at, zooCfg string
 	var accepted []string
 	var takeOver bool
@@ -83,7 +84,7 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			// The first interrupt aborts the switch. If the cluster has already stopped serving clients, it then serves
 			// them again. A second interrupt kills this process.
 			context.AfterFunc(ctx, cancel)
-			return handOver(ctx, env, source, leader)
+			return handOver(ctx, env, source, leader, forward.entries(env, source, nil))
 		},
 	}
 	c.Flags().StringVar(&at, "at", "",
@@ -93,6 +94,7 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 	c.Flags().StringSliceVar(&accepted, "accept", nil,
 		"addresses or networks from which the ZooKeeper servers connect, if these differ from the hosts in FILE")
 	quorum.addCertificates(c)
+	forward.addTo(c)
 	c.Flags().StringVar(&join.TLS, "tls", "",
 		"the directory that 'zabkeeper cert' wrote, or the file with the servers' secret, if the cluster's servers use TLS")
 	c.Flags().StringVar(&zooCfg, "zoocfg", "", "log in to the cluster and encrypt like its server with this zoo.cfg")
@@ -102,23 +104,41 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 	env.Cluster.AddNames(c)
 	flagcheck.Declare(c,
 		flagcheck.AddressAt(1),
+		flagcheck.Without("hand-over").Ignores("allow-plaintext"),
 		flagcheck.Inherits(flagcheck.ConnectionFlags),
 	)
 	return c
 }
 
 // handOver lets the ZooKeeper servers that follow the given leader take over from the cluster, and waits until they
-// serve clients.
-func handOver(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, leader *learner.Leader) error {
+// serve clients safely. It adds their addresses to the list 'forward'; see migration.Copier.
+func handOver(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, leader *learner.Leader, forward []string) error {
 	copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(from))
 	defer copier.Close()
+	copier.Forward = forward
 	move := migration.HandOver{From: copier, To: leader, Log: env.SayTime}
 	err := move.Run(ctx)
 	if err == nil {
 		err = awaitEnsemble(context.WithoutCancel(ctx), env, leader.Ensemble)
 	}
-	if err != nil {
-		return console.Exit(console.StatusFailed, err)
+	if err == nil {
+		err = flushCaches(context.WithoutCancel(ctx), leader.Ensemble)
+	}
+	return console.Failed(err)
+}
+
+// flushTimeout is how long the new ensemble may need for migration.FlushCaches.
+const flushTimeout = 2 * time.Minute
+
+func flushCaches(ctx context.Context, ensemble []wire.EnsembleServer) error {
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	var servers []string
+	for _, s := range ensemble {
+		servers = append(servers, s.ClientAddress())
+	}
+	if err := migration.FlushCaches(ctx, servers); err != nil {
+		return fmt.Errorf("the ensemble has taken over, but can lose data until you restart its servers, one at a time: %w", err)
 	}
 	return nil
 }

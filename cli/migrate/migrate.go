@@ -25,6 +25,7 @@ import (
 
 func newFollowCommand(env *cluster.Environment) *cobra.Command {
 	var quorum quorumFlags
+	var forward forwardFlags
 	var hide, feed bool
 	c := &cobra.Command{
 		Use:   "follow OLD:PORT[,OLD:PORT...] [HOST:PORT[,HOST:PORT...]]",
@@ -80,7 +81,8 @@ line, with its path, data, version, time and session.`,
 			copier.Readable = !hide
 			if hide {
 				// findOld has checked the address, unless --leaders is given.
-				copier.Forward, _, _ = client.ParseConnectString(args[0])
+				servers, _, _ := client.ParseConnectString(args[0])
+				copier.Forward = forward.entries(env, to, servers)
 			}
 			defer copier.Close()
 			endProgress := console.ShowProgress(env.Stderr, func() string { return copyProgress(observer, copier) })
@@ -98,13 +100,15 @@ line, with its path, data, version, time and session.`,
 		},
 	}
 	quorum.addTo(c)
+	forward.addTo(c)
 	c.Flags().StringVar(&quorum.leaders, "leaders", "",
 		"HOST:PORT,... where the ensemble's servers accept followers or observers (default: ask the ensemble)")
 	c.Flags().BoolVar(&hide, "hide", false, "pass the new servers' clients on to the ensemble until the copy takes over")
 	c.Flags().BoolVar(&feed, "json", false, "print the ensemble's changes instead of copying")
 	flagcheck.Declare(c,
 		flagcheck.AddressAt(1),
-		flagcheck.With("json").Ignores("hide server"),
+		flagcheck.With("json").Ignores("hide allow-plaintext server"),
+		flagcheck.Without("hide").Ignores("allow-plaintext"),
 		flagcheck.When("with --json and --leaders", func(l *flagcheck.Line) bool { return l.Has("json") && l.Has("leaders") }).
 			Ignores(flagcheck.ConnectionFlags),
 	)
@@ -122,8 +126,9 @@ func copyProgress(observer *learner.Learner, c *migration.Copier) string {
 
 func newMigrateCommand(env *cluster.Environment) *cobra.Command {
 	var quorum quorumFlags
+	var forward forwardFlags
 	var finish string
-	var dryRun bool
+	var dryRun, stopped bool
 	c := &cobra.Command{
 		Use:   "migrate OLD:PORT[,OLD:PORT...] [HOST:PORT[,HOST:PORT...]]",
 		Short: "Move the clients of a live ZooKeeper ensemble to a new cluster",
@@ -138,15 +143,15 @@ ends, you can stop this command, and the ensemble continues as before.
 If the ensemble has ended but the new cluster has not taken over, --finish reads the last
 transactions from the data directory of an old server. Stop all old servers first. Then try
 each directory with --dry-run, and use the one with the highest transaction, because
-later writes are lost. --finish refuses a directory in which a migration has begun, but
-has not ended the ensemble.`,
+later writes are lost. --finish refuses a directory that does not prove the ensemble's end.
+After only 'zabkeeper follow', there is no such proof: confirm with --ensemble-stopped.`,
 		Example: "  zabkeeper migrate --dry-run zk1:2181,zk2:2181,zk3:2181 new1:2181,new2:2181,new3:2181",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			ctx, cancel := untilInterrupted(c.Context())
 			defer cancel()
 			if finish != "" {
-				return finishMigration(ctx, env, finish, args, dryRun)
+				return finishMigration(ctx, env, finish, args, dryRun, stopped)
 			}
 			to, err := cluster.WholeCluster(env, args[1:])
 			if err != nil {
@@ -168,8 +173,9 @@ has not ended the ensemble.`,
 			}
 			copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(to))
 			defer copier.Close()
-			copier.Forward, _, _ = client.ParseConnectString(args[0]) // findOld has checked it
-			context.AfterFunc(ctx, cancel)                            // the second interrupt kills this process
+			servers, _, _ := client.ParseConnectString(args[0]) // findOld has checked it
+			copier.Forward = forward.entries(env, to, servers)
+			context.AfterFunc(ctx, cancel) // the second interrupt kills this process
 			env.SayTime("copying; clients stay on the old ensemble")
 			move := migration.Move{From: observer, To: copier, Addresses: to.Servers, Log: env.SayTime}
 			move.Show = func(c *migration.Copier) (done func()) {
@@ -185,12 +191,16 @@ has not ended the ensemble.`,
 		},
 	}
 	quorum.addTo(c)
+	forward.addTo(c)
 	c.Flags().BoolVar(&dryRun, "dry-run", false, "check everything, read a complete copy, and change nothing")
 	c.Flags().StringVar(&finish, "finish", "",
 		"after the ensemble has ended, complete the switch from this data directory of an old server")
+	c.Flags().BoolVar(&stopped, "ensemble-stopped", false,
+		"with --finish: confirm that all old servers are stopped for good, and that none has a later transaction")
 	flagcheck.Declare(c,
 		flagcheck.Address(func(l *flagcheck.Line) bool { return l.HasAddress(1) || l.Has("finish") && l.HasAddress(len(l.Args)-1) }),
-		flagcheck.With("finish").Reads("finish dry-run "+flagcheck.ConnectionFlags),
+		flagcheck.With("finish").Reads("finish dry-run ensemble-stopped "+flagcheck.ConnectionFlags),
+		flagcheck.Without("finish").Ignores("ensemble-stopped"),
 	)
 	return c
 }
@@ -251,7 +261,7 @@ func dryRunMigration(ctx context.Context, env *cluster.Environment, observer *le
 	return nil
 }
 
-func finishMigration(ctx context.Context, env *cluster.Environment, data string, args []string, dryRun bool) error {
+func finishMigration(ctx context.Context, env *cluster.Environment, data string, args []string, dryRun, stopped bool) error {
 	// The new cluster is the last argument, so the user can repeat the arguments of the interrupted command.
 	to, err := cluster.WholeCluster(env, args[len(args)-1:])
 	if err != nil {
@@ -265,9 +275,9 @@ func finishMigration(ctx context.Context, env *cluster.Environment, data string,
 	defer copier.Close()
 	copier.Warn = func(text string) { _, _ = fmt.Fprintln(env.Stderr, "warning:", text) }
 	if dryRun {
-		return console.Failed(dryRunFinish(env, copier, dir))
+		return console.Failed(dryRunFinish(env, copier, dir, stopped))
 	}
-	found, err := copier.Finish(dir)
+	found, err := copier.Finish(dir, stopped)
 	if err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
@@ -276,7 +286,7 @@ func finishMigration(ctx context.Context, env *cluster.Environment, data string,
 }
 
 // dryRunFinish is the dry run of --finish. It prints the transaction up to which dir would complete the copy.
-func dryRunFinish(env *cluster.Environment, copier *migration.Copier, dir *files.Directory) error {
+func dryRunFinish(env *cluster.Environment, copier *migration.Copier, dir *files.Directory, stopped bool) error {
 	status, err := copier.Status()
 	if err != nil {
 		return err
@@ -284,7 +294,7 @@ func dryRunFinish(env *cluster.Environment, copier *migration.Copier, dir *files
 	if status.Phase != wire.MirrorFollowing {
 		return fmt.Errorf("there is no migration to finish: %s", migration.Describe(status))
 	}
-	found, err := copier.CheckFinish(dir, status.Zxid)
+	found, err := copier.CheckFinish(dir, status.Zxid, stopped)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func newStatusCommand(env *cluster.Environment) *cobra.Command {
 	var nodes string
 	var output console.Format
 	var timeout, interval time.Duration
-	var watch, local bool
+	var watch, local, forGood bool
 	var mayStop []string
 	cmd := &cobra.Command{
 		Use:   "status [HOST:PORT[,HOST:PORT...]]...",
@@ -51,16 +51,17 @@ containers, which needs no shell. It warns of lag and of a stuck disk.
 
 --may-stop asks the leader whether writes would go on without one server. The leader
 writes a test record, and counts the voters that store it, with their weights and groups.
-It warns if that server may not start again. With -o json or yaml, that is in "warnings".
+It also refuses a server that may not start again, because of a mistake in its files,
+unless you add --for-good. With -o json or yaml, the reason is in "warnings".
 
 Exit status: 0 if a server leads, 1 if none does or it cannot commit, 3 if no server
 answers. With --local: 0 if the server serves clients, 1 if it does not, cannot commit,
 or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can tell,
-2 if the cluster has no such server, 3 if no server answers.`,
+2 if the cluster has no such server, 3 if no server answers, 4 if it may not start again.`,
 		Example: `  zabkeeper status 10.0.0.1:2181
   zabkeeper status --nodes nodes.txt
   zabkeeper status --nodes nodes.txt --watch
-  until zabkeeper status --may-stop 2; do sleep 1; done`,
+  until zabkeeper status --may-stop 2; do [ $? != 4 ] || break; sleep 1; done`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkStopFlag(mayStop); err != nil {
 				return err
@@ -95,6 +96,7 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 					server:  mayStop[0],
 					servers: servers,
 					timeout: timeout,
+					forGood: forGood,
 				}
 				return check.answer(ctx, output)
 			}
@@ -108,6 +110,7 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 	cmd.Flags().DurationVar(&interval, "interval", 300*time.Millisecond, "with --watch: how often to ask the servers")
 	cmd.Flags().DurationVar(&timeout, "timeout", 3*time.Second, "how long to wait for answers")
 	cmd.Flags().StringArrayVar(&mayStop, "may-stop", nil, "ask the leader whether this `server` may stop: its number or HOST:PORT")
+	cmd.Flags().BoolVar(&forGood, "for-good", false, "with --may-stop: the server need not start again, as before its removal")
 	console.RefuseNegative(cmd.Flag("timeout"))
 	cmd.MarkFlagsMutuallyExclusive("local", "nodes")
 	cmd.MarkFlagsMutuallyExclusive("local", "may-stop")
@@ -118,6 +121,7 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 		flagcheck.With("local").Reads("local timeout output "+flagcheck.ConnectionFlags),
 		flagcheck.When("with --local", func(l *flagcheck.Line) bool { return l.Has("local") && l.IsStructured() }).Ignores("output"),
 		flagcheck.Without("watch").Ignores("interval"),
+		flagcheck.Without("may-stop").Ignores("for-good"),
 	)
 	return cmd
 }

@@ -32,6 +32,10 @@ const (
 	linkTestsPollEvery = 250 * time.Millisecond
 )
 
+// statusMayNotReturn is the exit status if the cluster could do without a server, but that server
+// may not start again. Unlike a no, waiting does not change it.
+const statusMayNotReturn = 4
+
 // stopCheck implements status --may-stop.
 type stopCheck struct {
 	env     *cluster.Environment
@@ -39,11 +43,12 @@ type stopCheck struct {
 	server  string // a number or an address
 	servers []diagnosis.Server
 	timeout time.Duration
+	forGood bool // the server need not start again
 
 	warnings []stopWarning
 }
 
-// stopWarning is a risk that does not change the leader's verdict.
+// stopWarning is a risk that the leader's verdict does not cover.
 type stopWarning struct {
 	Code diagnosis.Code `json:"code"` // the code of a finding, or disksUntested
 	Text string         `json:"text"`
@@ -96,8 +101,13 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 	}
 	number := serverzero.Shown(verdict.Number, hasZero(check.servers))
 	why := serverzero.Reword(wording.PrintableLine(verdict.Why), hasZero(check.servers))
+	status := console.StatusFailed
 	for _, risk := range check.restartRisks(verdict.Number) {
 		check.warn(risk.Code, fmt.Sprintf("server %d %s", number, risk.Text))
+		if verdict.MayStop && !check.forGood && risk.Code != diagnosis.TLSFailed { // that one only says that it cannot be asked
+			status, why = statusMayNotReturn, "it may not come back; correct its files and reload them, or add --for-good if it need not return"
+			verdict.MayStop, verdict.Why = false, why
+		}
 	}
 	if output != console.Text {
 		err = output.Write(check.env.Stdout, stopDocument{verdict, append([]stopWarning{}, check.warnings...)})
@@ -105,7 +115,7 @@ func (check *stopCheck) answer(ctx context.Context, output console.Format) error
 		_, err = fmt.Fprintf(check.env.Stdout, "server %d may stop: %s\n", number, why)
 	}
 	if err == nil && !verdict.MayStop {
-		err = console.Exit(console.StatusFailed, fmt.Errorf("do not stop server %d: %s", number, why))
+		err = console.Exit(status, fmt.Errorf("do not stop server %d: %s", number, why))
 	}
 	return err
 }

@@ -1,8 +1,6 @@
 package clients
 
 import (
-	"strings"
-
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/worker"
 )
@@ -14,12 +12,16 @@ func (c *Conn) forward() worker.State {
 	c.s.state.RLock()
 	m := c.s.state.Current().Tree.Mirror()
 	_, moved, _ := m.Successor()
-	servers := strings.FieldsFunc(m.Forward, func(r rune) bool { return r == ',' })
+	servers, tlsClients := m.ForwardsTo()
 	c.s.state.RUnlock()
 	if !moved && len(servers) == 0 {
 		return c.rejectConnection()
 	}
 	if c.in.Err() != nil {
+		return c.rejectConnection()
+	}
+	if len(servers) > 0 && c.client.From().TLS != nil && !tlsClients {
+		c.client.Refuse(clientlog.NotForwarded, clientlog.Details{})
 		return c.rejectConnection()
 	}
 	if c.s.AccessRules() != nil {

@@ -104,5 +104,9 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 	if t.Log(string(output)); err != nil {
 		t.Fatal(err)
 	}
+	for i, s := range old {
+		zxid, _ := strconv.ParseUint(processes.Status(s.Address, "Zxid"), 0, 64)
+		require.GreaterOrEqual(t, uint32(zxid), uint32(500), "server %d still caches transactions from before the switch", i+1)
+	}
 	return old
 }

@@ -281,7 +281,11 @@ func TestFollow(t *testing.T) {
 	require.NoError(t, err)
 	kill(old)
 	finish := []string{"migrate", "--finish", filepath.Join(newest(t, dir), "data"), strings.Join(new.Addresses(), ",")}
-	if out, err := processes.Run(finish...); err != nil || !strings.Contains(out, "later writes are lost") {
+	if out, err := processes.Run(finish...); err == nil || !strings.Contains(out, "later writes would be lost") {
+		t.Fatalf("without a confirmation: %v\n%s", err, out)
+	}
+	finish = append(finish, "--ensemble-stopped")
+	if out, err := processes.Run(finish...); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	acceptsWrites(t, copied, last)

@@ -135,6 +135,7 @@ refuses_useless_restore_flags() {
 asks_before_setting_a_cluster_back() {
   zabkeeper create /later
   before=$(state)
+  fails_with 'Without a terminal' play "${drill[@]}" -e zabkeeper_source=10.0.0.1:/backups </dev/null
   declines no "${drill[@]}" -e zabkeeper_source=10.0.0.1:/backups
   grep 'The cluster has a leader' said
   grep '10.0.0.2 has later data than the source' said

@@ -52,6 +52,11 @@ var (
 		message: "a client was passed on to another cluster, where this server's access rules do not apply",
 		setting: "access_file",
 	}
+	NotForwarded = &Refusal{
+		message: "a client with TLS was refused, because its logins and data would reach ZooKeeper unencrypted; " +
+			"to allow that, repeat 'follow', 'migrate' or 'lead' with --allow-plaintext",
+		metric: counters.Rejected,
+	}
 	LeaseEnded = &Refusal{
 		message: "a client was disconnected, because the leader has not confirmed in time that its session goes on",
 		metric:  counters.Unconfirmed,

@@ -53,5 +53,5 @@
     fail_msg: >-
       {{ inventory_hostname }} at {{ zk_me.clients }} cannot be server {{ zabkeeper_id }}, which runs at
       {{ zk_member.clients | default('') }}. Correct the inventory. Only if you want to move that server,
-      wait until 'zabkeeper status --may-stop {{ zabkeeper_id }}' agrees, and stop it for good.
+      wait until 'zabkeeper status --may-stop {{ zabkeeper_id }} --for-good' agrees, and stop it for good.
     quiet: true

@@ -1,0 +1,65 @@
+package migration
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
+)
+
+// cachedTransactions is how many recent transactions a ZooKeeper keeps for followers that catch up
+// (the default of commitLogCount).
+const cachedTransactions = 500
+
+// FlushCaches makes an ensemble that has just taken over commit transactions that change nothing,
+// until each of its servers has cached only those of the ensemble's own epoch. What a server has
+// cached as an observer has wrong zxids, so a follower that caught up from it could lose data.
+func FlushCaches(ctx context.Context, servers []string) error {
+	for {
+		err := commitNothing(ctx, servers)
+		behind := lacksTransactions(ctx, servers)
+		if behind == "" {
+			return nil
+		}
+		if !wait.For(10*time.Millisecond, ctx.Done()) {
+			return fmt.Errorf("%s has not applied %d transactions: %w", behind, cachedTransactions, cmp.Or(err, ctx.Err()))
+		}
+	}
+}
+
+// commitNothing opens a session, and checks the root's version many times. ZooKeeper logs such a
+// request even if it refuses it. If it requires a login, only the session's start and end count.
+func commitNothing(ctx context.Context, servers []string) error {
+	session, err := client.Dial(ctx, client.Options{Servers: servers})
+	if err != nil {
+		return err
+	}
+	var requests sync.WaitGroup
+	for range cachedTransactions {
+		requests.Go(func() { _, _ = session.Multi(ctx, new(client.Ops).Check("/", client.AnyVersion)) })
+	}
+	requests.Wait()
+	return session.Close(ctx)
+}
+
+// lacksTransactions returns a server that has applied too few transactions of the newest epoch, or "".
+func lacksTransactions(ctx context.Context, servers []string) string {
+	applied := make([]zxid.Zxid, len(servers))
+	for i, address := range servers {
+		reply, _ := client.FourLetterWord(ctx, address, "srvr") // a silent server has applied nothing
+		last, _ := strconv.ParseUint(client.Line(reply, "Zxid: "), 0, 64)
+		applied[i] = zxid.Zxid(last)
+	}
+	enough := zxid.New(slices.Max(applied).Epoch(), cachedTransactions)
+	if i := slices.IndexFunc(applied, func(z zxid.Zxid) bool { return z < enough }); i >= 0 {
+		return servers[i]
+	}
+	return ""
+}

@@ -152,7 +152,11 @@ func newServer(kind, dir string, port int, configuration Configuration) (*Server
 	if err := writeConfiguration(server, configuration); err != nil {
 		return nil, err
 	}
-	server.Args = server.ZabkeeperArgs(processes.Binary, append([]string{"--log-level", "warn"}, configuration.Flags...)...)
+	flags := configuration.Flags
+	if !slices.Contains(flags, "--log-level") {
+		flags = append([]string{"--log-level", "warn"}, flags...)
+	}
+	server.Args = server.ZabkeeperArgs(processes.Binary, flags...)
 	if kind == ZooKeeper {
 		// The servers do not remove containers and TTL nodes while replies are compared. Syncs are off: these tests
 		// never cut the power.

@@ -246,12 +246,15 @@ func TestBalanceRefusesWrongEncryption(t *testing.T) {
 		"have no effect without --keep-connections":          {"--pipeline-writes"},
 		"has no effect without --encrypt":                    {"--allow-remote-clients"},
 	} {
-		output, err := processes.Run(append([]string{"balance", "--nodes", table, "--listen", "127.0.0.1:0"}, flags...)...)
+		if !slices.Contains(flags, "--listen") {
+			flags = append([]string{"--listen", "127.0.0.1:0"}, flags...)
+		}
+		output, err := processes.Run(append([]string{"balance", "--nodes", table}, flags...)...)
 		assert.ErrorContains(t, err, "exit status 2", advice)
 		assert.Contains(t, output, advice)
 	}
 	output, err := processes.Command("", "env", "ZABKEEPER_CERT=admin.pem", processes.Binary, "balance", "--nodes", table,
-		"--listen", "127.0.0.1:0", "--encrypt", "--tls", "--cert", "")
+		"--listen", "127.0.0.1:0", "--encrypt", "--tls")
 	assert.ErrorContains(t, err, "exit status 2")
 	assert.Contains(t, output, "name the application's certificate with --cert")
 }

@@ -24,6 +24,7 @@ func combinedScenarios() []scenario {
 	// Snapshots are frequent, so that servers that were away get one.
 	settings := fmt.Sprintf("super_digest = %q\ntree_bytes_max = %d\nsnapshot_count = 10000\nsegment_bytes = 4194304\n",
 		superDigest, treeBytesMax)
+	settings += "tls.unified = true\n" // the checks connect without TLS
 	return []scenario{
 		{number: 30, name: "backups, TLS, limits and members at once", voters: 3, spares: 2, link: cuttable,
 			settings: settings, change: useTLSAndLittleMemory, long: true, run: everythingAtOnce},

@@ -72,12 +72,14 @@ type javaEnvironment struct {
 	// ignored has the options that look like settings but have no effect on this server, each with the reason.
 	ignored  []ignoredOption
 	warnings Problems // warnings about debianDefaults and zkEnv.sh
+	unmet    Problems // see Config.Unmet
 }
 
 type ignoredOption struct {
 	property
 	why, fix string
 	harmless bool // ZooKeeper ignores it, too
+	script   scriptKind
 }
 
 // flags returns the options on Java's command line, as the start script composes it from the environment and the files in
@@ -91,6 +93,9 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 	if !e.withoutFiles {
 		all = append(all, e.readZkEnv()...)
 	}
+	if !e.client {
+		all = append(e.readStartScripts(), all...)
+	}
 	warnings = e.warnings
 	if skipped != nil {
 		warnings.add(skipped.File, skipped.Line, shownCommand(skipped.Text), "this server runs no commands in this file",
@@ -102,8 +107,11 @@ func (e *javaEnvironment) flags() (all []property, warnings, mistakes Problems) 
 			continue
 		}
 		report := &warnings
-		if requiresLogin(o.property) && !e.isInZooCfg(o.property) && !o.harmless {
+		switch {
+		case requiresLogin(o.property) && !e.isInZooCfg(o.property) && !o.harmless && o.script != startScript:
 			report = &mistakes
+		case o.script != noScript && restrictsTLSOrLogins(o.property) && !e.isReplaced(o.property, inForce):
+			e.unmet.add(o.file, o.line, o.shown(), o.why, o.fix)
 		}
 		report.add(o.file, o.line, o.shown(), o.why, o.fix)
 	}
@@ -192,6 +200,9 @@ func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *
 			all = options
 		} else if !maps.Equal(e.settingsOf(all), e.settingsOf(options)) {
 			return nil, nil, cannotEvaluate(o.PartsFrom(first))
+		} else {
+			// These options must not stop a start, so they apply if the files may set them.
+			all = append(slices.DeleteFunc(options, func(p property) bool { return !isJavaRestriction(p) }), all...)
 		}
 		if skipped == nil && len(o.Skipped) > 0 {
 			skipped = &o.Skipped[0]
@@ -293,7 +304,7 @@ func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalE
 		options, _ := e.optionsOf(o, name)
 		for _, p := range options {
 			if e.isSetting(p.key) && !slices.ContainsFunc(e.ignored, func(o ignoredOption) bool { return o.property == p }) {
-				e.ignored = append(e.ignored, ignoredOption{p, why, fix, harmless})
+				e.ignored = append(e.ignored, ignoredOption{property: p, why: why, fix: fix, harmless: harmless})
 			}
 		}
 	}

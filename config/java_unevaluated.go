@@ -1,13 +1,24 @@
 package config
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+)
+
+// scriptKind says in which kind of unevaluated script an option was found.
+type scriptKind uint8
+
+const (
+	noScript scriptKind = iota
+	envScript
+	startScript
 )
 
 // readZkEnv looks for settings that someone has added to zkEnv.sh, as some guides advise, or to files that it sources.
@@ -27,11 +38,103 @@ func (e *javaEnvironment) readZkEnv() (obeyed []property) {
 			"move them to SERVER_JVMFLAGS in java.env")
 		return options
 	}
+	return e.noteUnevaluated(options, envScript, "this server does not run zkEnv.sh", moveToJavaEnv)
+}
+
+const moveToJavaEnv = "move the option to SERVER_JVMFLAGS in java.env"
+
+// noteUnevaluated records the settings among a script's options as ignored, because it is unknown under which conditions
+// the script passes them on. It returns the restrictions of Java itself, which are obeyed.
+func (e *javaEnvironment) noteUnevaluated(options []property, script scriptKind, why, fix string) (obeyed []property) {
 	for _, p := range options {
-		e.ignored = append(e.ignored, ignoredOption{property: p, why: "this server does not run zkEnv.sh",
-			fix: "move the option to SERVER_JVMFLAGS in java.env"})
+		if isJavaRestriction(p) {
+			p.value = expandScriptPaths(p.value, e.directory(), filepath.Dir(p.file))
+			obeyed = append(obeyed, p)
+		} else if isSetting(p.key) {
+			e.ignored = append(e.ignored, ignoredOption{property: p, why: why, fix: fix, script: script})
+		}
 	}
-	return nil
+	return obeyed
+}
+
+// debianScripts is where Debian's package has ZooKeeper's scripts.
+const debianScripts = "/usr/share/zookeeper/bin"
+
+// readStartScripts is like readZkEnv, for the scripts that start Java, which some guides tell operators to edit.
+func (e *javaEnvironment) readStartScripts() (obeyed []property) {
+	conf := e.directory()
+	bin, _ := e.lookUp("ZOOBINDIR")
+	if bin == "" && conf == debianDirectory {
+		bin = debianScripts
+	}
+	bin = filepath.Dir(zkEnvFile(bin, conf))
+	scripts := []string{filepath.Join(bin, "zkServer.sh")}
+	if !e.isScript(scripts[0]) { // a link has taken its place, so look for the original, such as zkServer.sh.distrib
+		entries, _ := os.ReadDir(bin) // most servers have no such directory
+		for _, entry := range entries {
+			if strings.HasPrefix(entry.Name(), "zkServer.sh") {
+				scripts = append(scripts, filepath.Join(bin, entry.Name()))
+			}
+		}
+	}
+	for _, script := range scripts {
+		obeyed = append(obeyed, e.readStartScript(script, moveToJavaEnv)...)
+	}
+	// Kafka has its settings in config, and Confluent's packages in etc/kafka.
+	for dir, suffix := range map[string]string{bin: ".sh", filepath.Join(conf, "..", "..", "bin"): ""} {
+		for _, name := range []string{"zookeeper-server-start", "kafka-run-class"} {
+			obeyed = append(obeyed, e.readStartScript(filepath.Join(dir, name+suffix), "move the option to KAFKA_OPTS")...)
+		}
+	}
+	return obeyed
+}
+
+func (e *javaEnvironment) isScript(file string) bool {
+	text, err := e.read(file)
+	return err == nil && bytes.HasPrefix(text, []byte("#"))
+}
+
+func (e *javaEnvironment) readStartScript(file, fix string) (obeyed []property) {
+	text, err := e.read(file)
+	if err != nil {
+		return nil
+	}
+	lines := strings.Split(string(text), "\n")
+	// The original zkServer.sh has options in its help texts, and one that it sets only if a variable asks for it.
+	options := slices.DeleteFunc(apparentOptions(file, text), func(p property) bool {
+		line := strings.TrimSpace(lines[p.line-1])
+		return strings.HasPrefix(line, "echo ") || strings.HasPrefix(line, "ZOO_DATADIR_AUTOCREATE=")
+	})
+	return e.noteUnevaluated(options, startScript, "this server does not run this script", fix)
+}
+
+// restrictsTLSOrLogins reports whether a server without this option would accept more handshakes or clients.
+func restrictsTLSOrLogins(p property) bool {
+	name := strings.Replace(strings.TrimPrefix(p.key, "-D"+flagPrefix), "ssl.quorum.", "ssl.", 1)
+	switch name {
+	case "ssl.protocol", "ssl.enabledProtocols", "ssl.ciphersuites", "ssl.trustStore.location", "ssl.context.supplier.class", "-D" + javaTrustKey:
+		return true
+	case "ssl.authProvider":
+		return p.value != "x509"
+	case "sessionRequireClientSASLAuth", "enforce.auth.enabled", "ssl.crl", "ssl.ocsp", "ssl.clientHostnameVerification",
+		"admin.forceHttps", "admin.needClientAuth":
+		return !strings.EqualFold(p.value, "false") // it may be a variable
+	case "DigestAuthenticationProvider.enabled":
+		return !strings.EqualFold(p.value, "true")
+	}
+	return false
+}
+
+// isReplaced reports whether the zoo.cfg or an option in force sets what an option of a script sets.
+func (e *javaEnvironment) isReplaced(option property, inForce map[string]string) bool {
+	_, set := inForce[option.key]
+	return set || slices.ContainsFunc(e.zooCfgLines, func(p property) bool { return "-D"+flagPrefix+p.key == option.key })
+}
+
+// expandScriptPaths replaces the variables for the directories of the settings and of the scripts.
+func expandScriptPaths(word, conf, bin string) string {
+	word = strings.NewReplacer(`"`, "", `'`, "", "{", "", "}", "").Replace(word)
+	return strings.NewReplacer("$ZOOCFGDIR", conf, "$ZOOBINDIR", bin).Replace(word)
 }
 
 // zkEnvFile returns the zkEnv.sh in the directory 'bin'. If that is "", it returns the one in ../bin, relative to the
@@ -48,15 +151,14 @@ func zkEnvSettings(file, conf string, read func(string) ([]byte, error)) ([]prop
 	}
 	options := apparentOptions(file, text)
 	for _, line := range includeLine.FindAllSubmatch(text, -1) {
-		name := strings.NewReplacer(`"`, "", `'`, "", "{", "", "}", "").Replace(string(line[1]))
-		name = strings.NewReplacer("$ZOOCFGDIR", conf, "$ZOOBINDIR", filepath.Dir(file)).Replace(name)
+		name := expandScriptPaths(string(line[1]), conf, filepath.Dir(file))
 		if filepath.IsAbs(name) && !slices.Contains(shellFiles, filepath.Base(name)) {
 			// Ignore errors, because the script may source the file only if it exists.
 			included, _ := read(name)
 			options = append(options, apparentOptions(name, included)...)
 		}
 	}
-	options = slices.DeleteFunc(options, func(p property) bool { return !isSetting(p.key) })
+	options = slices.DeleteFunc(options, func(p property) bool { return !isSetting(p.key) && !isJavaRestriction(p) })
 	return options, nil
 }
 

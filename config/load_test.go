@@ -53,6 +53,8 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.ResultHistoryBytesSet] = true
 	reached[&c.NoAutocreate] = true        // only a zoo.cfg sets it
 	reached[&c.ServerLogin] = true         // only a zoo.cfg sets it
+	reached[&c.PreferIPv4] = true          // only a zoo.cfg sets it
+	reached[&c.Unmet] = true               // only a zoo.cfg sets it
 	reached[&c.SASL.InheritsLogins] = true // only a zoo.cfg sets it
 	reached[&c.SASL.EarlierLogins] = true  // the data directory decides it
 	for _, s := range c.settings() {

@@ -69,10 +69,21 @@ Unusual expansions, such as ` + "`${A/#a/b}`" + `, count as commands.
 If you start the server through [the symlink zkServer.sh](reference/zookeeper-scripts.md#zkserversh), a real shell runs these files and
 zkEnv.sh, so commands in them work.
 
-If you start the server in any other way, options that you have added to ZooKeeper's own zkEnv.sh or zkServer.sh have no effect. Move
-them to java.env first. As a safeguard, the server searches the text of zkEnv.sh and of its included files, in ZooKeeper's bin directory.
-The server warns of any setting that it finds there, and refuses to start if ignoring one would turn off a mandatory login. This search
-cannot find options that a script computes.
+Options that you have added to ZooKeeper's own zkServer.sh, or to Kafka's start scripts, have no effect. Without the symlink, neither
+have those in zkEnv.sh. Move them to java.env first. As a safeguard, the server searches the text of these scripts in ZooKeeper's bin
+directory, and warns of any setting that it finds. If one restricts TLS or logins, the server refuses to take over ZooKeeper's data; with
+a mandatory login in zkEnv.sh, it never starts. This search cannot find options that a script computes.
+
+## Options of Java itself
+
+The server obeys two such options, also if they stand in one of those scripts.
+
+With ` + "`-Djava.net.preferIPv4Stack=true`" + `, a port on all addresses accepts only IPv4. The ports for servers keep IPv6 if a member has only
+such an address when the server starts.
+
+In the file of ` + "`-Djava.security.properties`" + `, the list ` + "`jdk.tls.disabledAlgorithms`" + ` can turn off TLS 1.2 and its cipher suites. The server
+cannot turn off anything in TLS 1.3, demand longer keys, or disable a SASL mechanism that has users. It warns of such an entry, and refuses
+to take over ZooKeeper's data with it. A server that has its own data starts.
 
 ## Java's command line
 

@@ -42,6 +42,8 @@ func (z *zooCfg) finishTLS(read func(string) ([]byte, error)) {
 	if clientTLS.Enabled() && clientTLS.Clients != "none" {
 		z.config.X509.Enabled = true // as ZooKeeper's default ssl.authProvider does
 	}
+	clientTLS.CheckHosts = z.isOn("ssl.hostnameVerification") && z.isOn("ssl.clientHostnameVerification")
+	z.checkTLSProvider()
 	z.config.ServerTLS.ByAddress = z.config.ServerTLS.Enabled || z.config.ServerTLS.Unified
 	z.config.ServerTLS.VerifyHost = z.isOn("ssl.quorum.hostnameVerification")
 	z.config.ServerTLS.CheckHosts = z.config.ServerTLS.VerifyHost && z.isOn("ssl.quorum.clientHostnameVerification")
@@ -53,6 +55,21 @@ func (z *zooCfg) finishTLS(read func(string) ([]byte, error)) {
 	}
 	z.warnOfRevocation()
 	locate(z.file, clientTLS.paths(), z.config.ServerTLS.paths())
+}
+
+// checkTLSProvider reports a Java class that decides which certificates may log in.
+func (z *zooCfg) checkTLSProvider() {
+	provider := z.values["ssl.authProvider"]
+	if provider.value == "" || provider.value == "x509" {
+		return
+	}
+	const what = "this server cannot run that provider, so every trusted certificate gets an identity of scheme x509"
+	const fix = "trust only the certificates that may log in, and remove this setting"
+	if z.config.TLS.Enabled() && !provider.prefixed {
+		z.cannotObey(provider.property, what, fix)
+	} else {
+		z.warn(provider.property, what, fix)
+	}
 }
 
 // warnOfRevocation warns that Java's own switch for revocation lists has no effect. Unlike ssl.crl, it does not prevent

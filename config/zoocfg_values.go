@@ -224,6 +224,12 @@ func (z *zooCfg) warn(p property, what, fix string) {
 	z.warnings.add(p.file, p.line, p.shown(), what, fix)
 }
 
+// cannotObey warns of a restriction that would be lost; see Config.Unmet.
+func (z *zooCfg) cannotObey(p property, what, fix string) {
+	z.warn(p, what, fix)
+	z.config.Unmet.add(p.file, p.line, p.shown(), what, fix)
+}
+
 func (z *zooCfg) problem(p property, what, fix string) {
 	z.problems.add(p.file, p.line, p.shown(), what, fix)
 }

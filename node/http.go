@@ -27,12 +27,12 @@ type HTTPS struct {
 }
 
 // ListenHTTP listens on a plain address and on one with TLS. Either may be empty, and they may be equal.
-func ListenHTTP(plain string, s HTTPS) (listeners []net.Listener, err error) {
+func ListenHTTP(stack resolver.Stack, plain string, s HTTPS) (listeners []net.Listener, err error) {
 	for _, address := range slices.Compact([]string{plain, s.Address}) {
 		if address == "" {
 			continue
 		}
-		l, err := resolver.Listen(address)
+		l, err := stack.Listen(address)
 		if err != nil {
 			for _, l := range listeners {
 				err = errors.Join(err, l.Close())
@@ -113,7 +113,7 @@ func (d debugLog) Write(p []byte) (int, error) {
 
 // startHTTP serves metrics and health until the server ends.
 func (n *Node) startHTTP() error {
-	listeners, err := ListenHTTP(n.opt.HTTPAddress, n.opt.HTTPS)
+	listeners, err := ListenHTTP(n.opt.Stack, n.opt.HTTPAddress, n.opt.HTTPS)
 	if err != nil || len(listeners) == 0 {
 		return err
 	}

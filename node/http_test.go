@@ -16,6 +16,7 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
@@ -38,7 +39,7 @@ func TestClientCertificatesOverHTTP(t *testing.T) {
 	t.Parallel()
 	certs := newCertManager(t, nil)
 	address := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
-	listeners, err := ListenHTTP(address, HTTPS{Address: address, Wrap: certs.Listener})
+	listeners, err := ListenHTTP(resolver.DualStack, address, HTTPS{Address: address, Wrap: certs.Listener})
 	require.NoError(t, err)
 	go ServeHTTP(listeners[0], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name := "no certificate"
@@ -104,7 +105,7 @@ func TestZooKeepersMetrics(t *testing.T) {
 // TestHTTPConnectionsAreLimited: idle clients do not block others, and silent ones cannot use up the server's descriptors.
 func TestHTTPConnectionsAreLimited(t *testing.T) {
 	t.Parallel()
-	listeners, err := ListenHTTP("127.0.0.1:0", HTTPS{})
+	listeners, err := ListenHTTP(resolver.DualStack, "127.0.0.1:0", HTTPS{})
 	require.NoError(t, err)
 	go ServeHTTP(listeners[0], http.NotFoundHandler(), zerolog.Nop(), t.Context().Done())
 	address := listeners[0].Addr().String()

@@ -105,10 +105,22 @@ func checkKeys(o auth.Options) error {
 	return nil
 }
 
+// checkProtections returns an error if ZooKeeper has a protection that this server cannot give. That stops only the
+// takeover: once the server has its own data, its cluster needs it, and the problems are warnings.
+func (p *Plan) checkProtections() error {
+	if len(p.Config.Unmet) == 0 {
+		return nil
+	}
+	return p.Config.Unmet
+}
+
 // checkStartable returns an error if keys, certificates or the audit log would keep the server from starting, or its clients from logging in.
 // It reads the files again, as the next start would.
 func (p *Plan) checkStartable() error {
 	c := p.Config
+	if err := p.checkProtections(); err != nil {
+		return err
+	}
 	o, err := p.options(zerolog.Nop())
 	if err != nil {
 		return err

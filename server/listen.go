@@ -10,6 +10,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
@@ -28,8 +29,8 @@ type ports struct {
 func (p *Plan) listen(o *node.Options) *ports {
 	ctx, cancel := context.WithCancel(context.Background())
 	all := &ports{cancel: cancel,
-		metrics: httpPort{plain: o.HTTPAddress, secure: o.HTTPS, log: o.Log, ended: ctx.Done()},
-		admin:   httpPort{plain: p.Config.Admin.Address, local: true, log: o.Log, ended: ctx.Done()},
+		metrics: httpPort{stack: o.Stack, plain: o.HTTPAddress, secure: o.HTTPS, log: o.Log, ended: ctx.Done()},
+		admin:   httpPort{stack: o.Stack, plain: p.Config.Admin.Address, local: true, log: o.Log, ended: ctx.Done()},
 	}
 	all.admin.secure, all.admin.certificateErr = (&encryption{c: p.Config, log: o.Log}).https(&p.Config.AdminTLS)
 	_, _ = all.metrics.open(), all.admin.open()
@@ -46,6 +47,7 @@ func (p *ports) close() {
 // httpPort is an HTTP service with a plain address and a TLS address, either of which may be empty. Only one goroutine
 // may call open and serve.
 type httpPort struct {
+	stack          resolver.Stack
 	plain          string
 	secure         node.HTTPS
 	certificateErr error // why its certificate cannot be used; nil if it can
@@ -59,7 +61,7 @@ type httpPort struct {
 
 func (h *httpPort) open() (err error) {
 	if h.listeners == nil && h.certificateErr == nil {
-		h.listeners, err = node.ListenHTTP(h.plain, h.secure)
+		h.listeners, err = node.ListenHTTP(h.stack, h.plain, h.secure)
 	}
 	return cmp.Or(h.certificateErr, err)
 }

@@ -34,7 +34,7 @@ func compareWithRunning(checked startup, running *jvm.Process) (warnings config.
 		})
 	}
 	lost, withoutEffect := lostOptions(checked, running)
-	warnings = append(warnings, withoutEffect...)
+	warnings = slices.Concat(warnings, withoutEffect, lostRestrictions(checked, running))
 	if len(lost) > 0 {
 		return append(warnings, lost...)
 	}
@@ -88,6 +88,22 @@ func lostOptions(checked startup, running *jvm.Process) (lost, withoutEffect con
 		})
 	}
 	return lost, withoutEffect
+}
+
+// lostRestrictions is like lostOptions, for the options of Java itself. Its warnings do not stop packaging/check-service,
+// because such an option need not restrict TLS or logins.
+func lostRestrictions(checked startup, running *jvm.Process) (warnings config.Problems) {
+	ours := checked.launch.JavaRestrictions(checked.zoocfg)
+	for _, name := range (config.Launch{Variables: running.Options, Sourced: true}).JavaRestrictions(checked.zoocfg) {
+		if !slices.Contains(ours, name) {
+			warnings = append(warnings, config.Problem{
+				Value: name,
+				What:  "ZooKeeper runs with this Java option, which restricts it, but this server would not get it",
+				Fix:   fmt.Sprintf("copy it from process %d to JAVA_TOOL_OPTIONS in the server's environment", running.ID),
+			})
+		}
+	}
+	return warnings
 }
 
 func userName(id int) string {

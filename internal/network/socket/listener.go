@@ -32,12 +32,15 @@ type Listener struct {
 }
 
 // Listen opens a port for clients.
-func Listen(address string) (*Listener, error) {
+func Listen(address string) (*Listener, error) { return ListenOn(resolver.DualStack, address) }
+
+// ListenOn is Listen on a given stack.
+func ListenOn(stack resolver.Stack, address string) (*Listener, error) {
 	// Keep-alive is off, because the server closes connections of silent clients itself; this saves four
 	// system calls per connection. No client uses Multipath TCP, which would slow down accepting connections.
 	config := net.ListenConfig{KeepAlive: -1}
 	config.SetMultipathTCP(false)
-	l, err := resolver.ListenWith(context.Background(), &config, address)
+	l, err := stack.ListenWith(context.Background(), &config, address)
 	if err != nil {
 		return nil, err
 	}

@@ -80,7 +80,8 @@ func TestNamesStayInTheirLine(t *testing.T) {
 		t.Errorf("elect --list: %d, %q, %s", status, stdout, stderr)
 	}
 	run("create /el\n", "cli", other)
-	if _, stdout, stderr := run("", "diff", addr, other); strings.Count(stdout, "\n") != 1 || strings.Contains(stdout, "\x1b") ||
+	if _, stdout, stderr := run("", "diff", addr, other); !strings.HasSuffix(stdout, "0\n@@ -1,2 +0,0 @@\n-\uFFFD[31mvm:1\n-vm:2\n") ||
+		strings.Count(stdout, "\n") != 4 || strings.Contains(stdout, "\x1b") ||
 		!strings.Contains(stdout, "digest:\uFFFD[31mvm\uFFFDvm:hash") {
 		t.Errorf("diff: %q, %s", stdout, stderr)
 	}

@@ -14,7 +14,7 @@ func TestScriptsTellNoDataFromEmptyData(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	run("create -p /none/a\ncreate -p /empty/a ''\n", "cli")
 	for path, want := range map[string]string{"/none": `{"path":"/a"}`, "/empty": `{"path":"/a","text":""}`} {
-		if _, export, _ := run("", "export", path); !strings.HasSuffix(export, want+"\n") {
+		if _, export, _ := run("", "export", path); !strings.Contains(export, want+"\n") {
 			t.Errorf("%s: got %s, want %s", path, export, want)
 		}
 	}

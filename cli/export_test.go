@@ -49,26 +49,9 @@ create a/large ` + strings.Repeat("x", 5000) + "\nsleep 0.1\n"
 		t.Errorf("%d bytes arrived", len(data))
 	}
 	status, _, stderr = run(`{"path":"/x","texxt":""}`, "import", at+"/copy")
-	if status != 1 || !strings.Contains(stderr, "node 1 of the input") {
+	if status != 1 || !strings.Contains(stderr, "line 1 of the input") {
 		t.Errorf("a mistake in the input: %d, %s", status, stderr)
 	}
-}
-
-func TestExportWarnsOfCountersThatGoBack(t *testing.T) {
-	_, from := newServer(t)
-	run("create -p /plain/a\ncreate /queue\ncreate -s /queue/n\ncreate -s /queue/n\ndelete /queue/n0000000000\n", "cli", from)
-	_, _, stderr := run("", "export", from)
-	require.Equal(t, "5 nodes\n", stderr)
-
-	run("create /ids\ncreate -s -e /ids/n\ncreate -s -e /ids/n\ncreate -s /queue/n\ndelete /queue/n0000000002\n", "cli", from)
-	status, export, stderr := run("", "export", from)
-	require.Zero(t, status)
-	require.Contains(t, stderr, "2 sequence counters:\n  /ids from 2 to 0\n  /queue from 3 to 2\n")
-
-	_, to := newServer(t)
-	run(export, "import", to)
-	_, created, _ := run("create -s /ids/n\ncreate -s /queue/n\n", "cli", to)
-	require.Equal(t, "Created /ids/n0000000000\nCreated /queue/n0000000002\n", created)
 }
 
 // TestImportIntoAServerThatHangsUp: it may accept only short requests (frame_bytes_max), or fail before it answers.
@@ -92,7 +75,7 @@ func TestImportIntoAServerThatHangsUp(t *testing.T) {
 	}
 }
 
-// TestImportMakesManyNodesAtOnce: import creates many nodes in one transaction, but stops exactly at the node that cannot
+// TestImportMakesManyNodesAtOnce: import creates many nodes in one transaction, but none if one cannot
 // be created. A node that comes twice ends up with the last data.
 func TestImportMakesManyNodesAtOnce(t *testing.T) {
 	s, addr := newServer(t)
@@ -116,7 +99,7 @@ func TestImportMakesManyNodesAtOnce(t *testing.T) {
 		t.Errorf("got %q", data)
 	}
 	status, _, stderr = run(`{"path":"/a"} {"path":"/b"} {"path":"/none/c"} {"path":"/d"}`, "import", addr)
-	if status != 1 || !strings.Contains(stderr, "2 created,") || !strings.Contains(stderr, "node 3 of the input, /none/c: ") {
+	if status != 1 || !strings.Contains(stderr, "nothing was changed: line 1 of the input, /none/c: ") {
 		t.Errorf("a node without a parent: %d, %s", status, stderr)
 	}
 }

@@ -40,7 +40,8 @@ create /masked a auth::cdrwa,world:anyone:r
 	expect(2, "--replace does not apply", "import", from, to, "--replace")
 	expect(1, "not empty", "import", to, from)
 	expect(1, "the ACL of /masked shows bob:x", "import", from, to, "--dry-run")
-	expect(0, "ready: import will copy 6 nodes", "import", from, to, "--dry-run", "--auth", login)
+	expect(1, "the ACL of /masked shows bob:x", "import", from, to, "--dry-run", "--auth", login) // the new cluster's login
+	expect(0, "ready: import will copy 6 nodes", "import", from, to, "--dry-run", "--source-auth", login)
 	expect(1, "does not exist", "get", "/ids", "--server", to)
 
 	expect(0, "", "cli", "--auth", login, from, "setAcl", "/masked", "auth::cdrwa")
@@ -52,7 +53,7 @@ create /masked a auth::cdrwa,world:anyone:r
 	owner := dial(from)
 	_, err = owner.Create(t.Context(), "/ids/lock", nil, client.CreateOptions{Mode: client.ModeEphemeral})
 	require.NoError(t, err)
-	expect(0, "left out 1 ephemeral node", "import", from, to, "--dry-run", "--auth", login)
+	expect(0, "left out 1 ephemeral node", "import", from, to, "--dry-run", "--source-auth", login)
 	require.NoError(t, owner.Close(t.Context()))
 
 	expect(0, "now serves clients", "import", from, to, "--source-auth", "digest:al:other", "--source-auth", login)

@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,8 @@ import (
 type Difference struct {
 	Path string
 	What string
+	// A and B are the data in the two clusters, if both have the znode and its data differs.
+	A, B []byte
 }
 
 // Comparison compares the znodes of two clusters while both serve clients.
@@ -38,8 +41,10 @@ type Comparison struct {
 const (
 	// compareAtOnce is how many znodes are read in parallel.
 	compareAtOnce = 256
-	// reportEvery is how many znodes are compared before their differences are reported.
-	reportEvery = 1 << 13
+	// reportEvery is how many znodes are compared before their differences are reported. Until then, their data stays
+	// in memory, up to valueBytesMax for each side of a znode.
+	reportEvery   = 1 << 13
+	valueBytesMax = 4 << 10
 	// A znode that changes while it is read can differ for a moment. So it only counts as different if it still
 	// differs after attemptsMax attempts.
 	attemptsMax  = 5
@@ -67,7 +72,7 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 					return fmt.Errorf("%s: %w", batch[i], r.err)
 				}
 				if r.what != "" {
-					if err := each(Difference{batch[i], r.what}); err != nil {
+					if err := each(c.report(ctx, batch[i], &r)); err != nil {
 						return err
 					}
 				}
@@ -85,9 +90,32 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 
 type nodeResult struct {
 	what     string
+	a, b     []byte   // the data, if it differs and is short
+	isLong   bool     // the data differs, and must be read again
 	children []string // paths that both clusters have
 	hidden   bool     // the ACLs look equal, but the servers hide their password hashes
 	err      error
+}
+
+func (r *nodeResult) keepValues(a, b []byte) {
+	r.isLong = max(len(a), len(b)) > valueBytesMax
+	if !r.isLong {
+		r.a, r.b = a, b
+	}
+}
+
+// report returns the difference at a path. It lacks the data if that cannot be read again.
+func (c *Comparison) report(ctx context.Context, path string, r *nodeResult) Difference {
+	d := Difference{Path: path, What: r.what, A: r.a, B: r.b}
+	if !r.isLong {
+		return d
+	}
+	a, _, errA := c.A.Get(ctx, path)
+	b, _, errB := c.B.Get(ctx, path)
+	if errA == nil && errB == nil {
+		d.A, d.B = a, b
+	}
+	return d
 }
 
 // node compares a znode until it is the same in both clusters, at most attemptsMax times.
@@ -102,7 +130,10 @@ func (c *Comparison) node(ctx context.Context, path string) (r nodeResult) {
 			return r
 		}
 		if r.what = c.difference(&a, &b); r.what == "" || attempt == attemptsMax {
-			r.hidden = a.HidesDigests() && slices.Equal(a.ACL, b.ACL)
+			r.hidden = hidesDigests(&a, &b)
+			if !a.absent && !b.absent && !bytes.Equal(a.Data, b.Data) {
+				r.keepValues(a.Data, b.Data)
+			}
 			for _, name := range a.names {
 				if _, both := slices.BinarySearch(b.names, name); both {
 					r.children = append(r.children, strings.TrimSuffix(path, "/")+"/"+name)
@@ -155,12 +186,11 @@ func (c *Comparison) difference(a, b *nodeView) string {
 		return "only in the first cluster"
 	}
 	var what []string
-	if string(a.Data) != string(b.Data) {
-		what = append(what, fmt.Sprintf("different data, of %d and %d bytes", len(a.Data), len(b.Data)))
-	} else if (a.Data == nil) != (b.Data == nil) && !a.top { // an import does not change the root's data
-		what = append(what, "no data in one, and empty data in the other")
+	onlyOneHasNone := (a.Data == nil) != (b.Data == nil) && !a.top // an import does not change the root's data
+	if !bytes.Equal(a.Data, b.Data) || onlyOneHasNone {
+		what = append(what, DescribeData(a.Data, b.Data))
 	}
-	if !slices.Equal(a.ACL, b.ACL) {
+	if !sameVisibleACL(a, b) {
 		what = append(what, fmt.Sprintf("ACLs %v and %v", a.ACL, b.ACL))
 	}
 	if !slices.Equal(a.names, b.names) {
@@ -170,6 +200,31 @@ func (c *Comparison) difference(a, b *nodeView) string {
 		what = append(what, fmt.Sprintf("numbers %+v and %+v", a.Stat, b.Stat)) // zxids, times and versions
 	}
 	return strings.Join(what, "; ")
+}
+
+// hidesDigests reports whether the ACLs may differ in digests that the servers do not show.
+func hidesDigests(a, b *nodeView) bool {
+	return (a.HidesDigests() || b.HidesDigests()) && sameVisibleACL(a, b)
+}
+
+// sameVisibleACL compares the ACLs. If one side hides its digests, it compares only their users.
+func sameVisibleACL(a, b *nodeView) bool {
+	onlyUsers := a.HidesDigests() || b.HidesDigests()
+	visible := func(entry client.ACL) client.ACL {
+		if onlyUsers && entry.ID.Scheme == "digest" {
+			entry.ID.ID, _, _ = strings.Cut(entry.ID.ID, ":")
+		}
+		return entry
+	}
+	return slices.EqualFunc(a.ACL, b.ACL, func(x, y client.ACL) bool { return visible(x) == visible(y) })
+}
+
+// DescribeData says how two different values differ.
+func DescribeData(a, b []byte) string {
+	if len(a) == 0 && len(b) == 0 {
+		return "no data in one, and empty data in the other"
+	}
+	return fmt.Sprintf("different data, of %d and %d bytes", len(a), len(b))
 }
 
 // namesListedMax is how many names are listed if only one cluster has some children.

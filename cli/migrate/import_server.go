@@ -30,7 +30,7 @@ type serverImport struct {
 }
 
 func (im serverImport) run(c *cobra.Command, args []string) error {
-	for _, flag := range []string{"logs", "incomplete", "replace", "counter-steps"} {
+	for _, flag := range strings.Fields("logs incomplete " + exportFlags) {
 		if c.Flags().Changed(flag) {
 			return fmt.Errorf("--%s does not apply to an import from a running server; remove it", flag)
 		}
@@ -85,9 +85,8 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 // connect logs in at the source. If that connection is lost later, the function 'abort' is called, so that reads do not
 // wait forever.
 func (im serverImport) connect(ctx context.Context, from *cluster.Cluster, abort func(error)) (*client.Client, error) {
-	if len(im.logins) > 0 {
-		from = &cluster.Cluster{Servers: from.Servers, Dialer: from.Dialer} // without the login of --auth
-	}
+	// The login of --auth is the new cluster's, and the old one must not learn its password.
+	from = &cluster.Cluster{Servers: from.Servers, Dialer: from.Dialer}
 	connected := false
 	old, err := from.Connect(ctx, client.Options{OnState: func(s client.StateChange) {
 		if connected {

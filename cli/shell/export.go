@@ -1,7 +1,6 @@
 package shell
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -18,16 +17,26 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
+// exporter writes a subtree to standard output.
+type exporter struct {
+	env                        *cluster.Environment
+	quiet, acceptHiddenDigests bool
+	nodes                      int // written so far
+}
+
 func newExportCommand(env *cluster.Environment) *cobra.Command {
-	var quiet bool
+	e := &exporter{env: env}
 	cmd := &cobra.Command{
 		Use:   "export [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Short: "Write a subtree to standard output, as JSON",
-		Long: `Write the data and ACLs of a subtree as JSON, one znode per line, parents first.
-The paths are relative to PATH, so give 'zabkeeper import' that PATH too.
-Ephemeral znodes and /zookeeper are left out. Containers and
-znodes with a TTL become ordinary znodes. If you may not read a znode, its path is printed
-on standard error, and the exit status is 1.
+		Long: `Write the data, ACLs and sequence counters of a subtree as JSON, one znode per line,
+parents first. The paths are relative to PATH, so give 'zabkeeper import' that PATH too.
+Ephemeral znodes and /zookeeper are left out. Containers and znodes with a TTL become
+ordinary znodes.
+
+The first line announces the last, which is written only if the export is complete. If you
+may not read a znode, or the servers hide the digests in an ACL from you, the exit status
+is 1, and 'import' refuses the output. A filter must keep both lines, or drop both.
 
 The output is not a snapshot: if znodes change while this runs, it may have the old data
 of one and the new data of another. The command also works with ZooKeeper, so you can
@@ -35,52 +44,78 @@ copy a tree from one cluster to another.`,
 		Example: `  zabkeeper export /app >app.json
   zabkeeper export old:2181/app | zabkeeper import new:2181/app`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(c *cobra.Command, args []string) error { return runExport(env, c, args, quiet) },
+		RunE: func(c *cobra.Command, args []string) error { return e.run(c, args) },
 	}
-	cmd.Flags().BoolVarP(&quiet, "quiet", "q", false, "print only errors on standard error, as for a nightly job")
+	cmd.Flags().BoolVarP(&e.quiet, "quiet", "q", false, "print only errors on standard error, as for a nightly job")
+	cmd.Flags().BoolVar(&e.acceptHiddenDigests, "accept-hidden-digests", false, "succeed although ACLs have an x in place of their digests")
 	flagcheck.Declare(cmd, flagcheck.AddressAt(0))
 	return cmd
 }
 
-func runExport(env *cluster.Environment, c *cobra.Command, args []string, quiet bool) error {
+func (e *exporter) run(c *cobra.Command, args []string) error {
+	env := e.env
 	zk, err := treesession.Dial(c.Context(), env, args)
 	if err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}
 	defer cluster.Close(zk)
-	nodes := 0
 	var denied wording.Paths
-	enc := json.NewEncoder(newScreen(env.Stdout))
-	enc.SetEscapeHTML(false)
-	gaps, err := subtree.ExportWithGaps(c.Context(), zk, "/", func(n *subtree.Node) error {
-		nodes++
-		return enc.Encode(n)
-	}, func(path string) {
+	gaps, err := subtree.ExportWithGaps(c.Context(), zk, "/", e.write, func(path string) {
 		denied.Add(path)
 		_, _ = fmt.Fprintf(env.Stderr, "%s: permission denied\n", wording.PrintableLine(path))
 	})
-	if errors.Is(err, client.ErrNoNode) && nodes == 0 {
+	if e.nodes == 0 && errors.Is(err, client.ErrNoNode) {
 		return console.Failed(errors.New("the node to export does not exist"))
 	}
+	if e.nodes == 0 && err == nil {
+		return console.Failed(errors.New("the node to export is ephemeral, and belongs to its session"))
+	}
 	if err != nil {
-		return console.Failed(fmt.Errorf("after %s: %w", console.Plural(nodes, "node"), treesession.Explain(err)))
+		return console.Failed(fmt.Errorf("after %s: %w", console.Plural(e.nodes, "node"), treesession.Explain(err)))
 	}
-	// Print this warning even with --quiet, because a nightly job must learn that its files are useless.
-	printWarnings(env.Stderr, gaps.Digests)
-	if !quiet {
-		printWarnings(env.Stderr, gaps.Counters, gaps.Ephemerals)
+	failure := e.finish(&denied, gaps)
+	if !e.quiet {
+		if e.acceptHiddenDigests {
+			printWarnings(env.Stderr, gaps.Digests)
+		}
+		printWarnings(env.Stderr, gaps.Ephemerals)
 		// Print the advice before the count, because scripts expect the count in the last line.
-		adviseOnRoot(env, c, args)
-		_, _ = fmt.Fprintln(env.Stderr, console.Plural(nodes, "node"))
+		if failure == nil {
+			adviseOnRoot(env, c, args)
+		}
+		_, _ = fmt.Fprintln(env.Stderr, console.Plural(e.nodes, "node"))
 	}
-	if denied.Len() > 0 {
-		return console.Failed(fmt.Errorf("the export is incomplete: %w", unreadableError(&denied)))
-	}
-	return nil
+	return console.Failed(failure)
 }
 
-// adviseOnRoot prints the command that would import an exported subtree at its original path. The exported file cannot
-// record that path, because 'zabkeeper import' of earlier releases refuses unknown fields.
+func (e *exporter) write(n *subtree.Node) error {
+	if e.nodes == 0 {
+		if _, err := fmt.Fprintln(e.env.Stdout, subtree.FirstLine); err != nil {
+			return err
+		}
+	}
+	e.nodes++
+	return console.JSON.Write(e.env.Stdout, n)
+}
+
+// finish writes the last line if the export is complete, and otherwise returns what it lacks.
+func (e *exporter) finish(denied *wording.Paths, gaps subtree.Gaps) error {
+	var lacks []error
+	if denied.Len() > 0 {
+		lacks = append(lacks, fmt.Errorf("the export is incomplete: %w", unreadableError(denied)))
+	}
+	if gaps.Digests != "" && !e.acceptHiddenDigests {
+		lacks = append(lacks, fmt.Errorf("the export is incomplete: %s, or use --accept-hidden-digests", gaps.Digests))
+	}
+	if lacks != nil {
+		return errors.Join(lacks...)
+	}
+	_, err := fmt.Fprintln(e.env.Stdout, subtree.LastLine)
+	return err
+}
+
+// adviseOnRoot prints the command that would import an exported subtree at its original path, which the file does
+// not record.
 func adviseOnRoot(env *cluster.Environment, export *cobra.Command, args []string) {
 	source, err := env.Cluster.Find(cluster.Address(args))
 	if err != nil || source.Chroot == "" {

@@ -5,12 +5,17 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
-// hiddenDigest ends the ID of a digest entry whose hash the server does not show.
-const hiddenDigest = ":x"
-
 func isOpen(acl []client.ACL) bool { return len(acl) == 1 && acl[0] == client.OpenACL()[0] }
+
+func formatACL(acl []client.ACL) (entries []string) {
+	for _, entry := range acl {
+		entries = append(entries, entry.String())
+	}
+	return entries
+}
 
 // namesCreator reports whether an ACL has the scheme "auth", which servers replace by the logins of the client that
 // sends it.
@@ -18,36 +23,10 @@ func namesCreator(acl []client.ACL) bool {
 	return slices.ContainsFunc(acl, func(entry client.ACL) bool { return entry.ID.Scheme == "auth" })
 }
 
-// everyonesPerms returns what an ACL allows without a login, and from any address.
-func everyonesPerms(acl []client.ACL) (perms client.Perms) {
-	for _, entry := range acl {
-		anyAddress := entry.ID.Scheme == "ip" && strings.HasSuffix(entry.ID.ID, "/0")
-		if entry.ID.Scheme == "world" || anyAddress {
-			perms |= entry.Perms
-		}
-	}
-	return perms
-}
-
 // everyoneCanRead reports whether any client can read a znode with this ACL. ADMIN counts too, because a client can use
 // it to give itself READ.
 func everyoneCanRead(acl []client.ACL) bool {
-	return everyonesPerms(acl)&(client.PermRead|client.PermAdmin) != 0
-}
-
-// hidesDigests reports whether the server has replaced the hashes in an ACL by x. A stored hash could also be x, so it
-// checks two more signs: servers hide either all digests or none, and hide none if everyone has ADMIN.
-func hidesDigests(acl []client.ACL) (hidden bool) {
-	for _, entry := range acl {
-		if entry.ID.Scheme != "digest" {
-			continue
-		}
-		if !strings.HasSuffix(entry.ID.ID, hiddenDigest) {
-			return false
-		}
-		hidden = true
-	}
-	return hidden && everyonesPerms(acl)&client.PermAdmin == 0
+	return defaultacl.EveryonesPerms(acl)&(client.PermRead|client.PermAdmin) != 0
 }
 
 // sameACL compares the entries of two ACLs in any order. If the hashes are hidden in either ACL, digest entries are
@@ -56,7 +35,7 @@ func sameACL(a, b []client.ACL) bool {
 	if slices.Equal(a, b) {
 		return true
 	}
-	onlyUsers := hidesDigests(a) || hidesDigests(b)
+	onlyUsers := defaultacl.HidesDigests(a) || defaultacl.HidesDigests(b)
 	texts := func(acl []client.ACL) (all []string) {
 		for _, entry := range acl {
 			if onlyUsers && entry.ID.Scheme == "digest" {
@@ -70,13 +49,35 @@ func sameACL(a, b []client.ACL) bool {
 	return slices.Equal(texts(a), texts(b))
 }
 
+// fulfills reports whether a znode's ACL is the one that a line asks for. Servers store the creator's logins in place of
+// an entry with the scheme auth, so such an entry stands for any logins with its permissions.
+func fulfills(stored, wanted []client.ACL) bool {
+	var expected []client.ACL
+	for _, entry := range wanted {
+		if entry.ID.Scheme != "auth" {
+			expected = append(expected, entry)
+			continue
+		}
+		before := len(expected)
+		for _, login := range stored {
+			if login.Perms == entry.Perms && login.ID.Scheme != "world" && login.ID.Scheme != "ip" {
+				expected = append(expected, login)
+			}
+		}
+		if len(expected) == before {
+			return false
+		}
+	}
+	return sameACL(stored, expected)
+}
+
 // adminLogin describes a login to which servers show the digests of an ACL.
 func adminLogin(acl []client.ACL) string {
 	for _, entry := range acl {
 		if entry.Perms&client.PermAdmin == 0 {
 			continue
 		}
-		switch user := strings.TrimSuffix(entry.ID.ID, hiddenDigest); entry.ID.Scheme {
+		switch user := strings.TrimSuffix(entry.ID.ID, defaultacl.HiddenDigest); entry.ID.Scheme {
 		case "digest", "sasl":
 			return entry.ID.Scheme + ":" + user + ":PASSWORD"
 		default:

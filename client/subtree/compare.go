@@ -2,53 +2,51 @@ package subtree
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// Change is a create or update that makes a znode match the export.
+// Change is a create, an update or a deletion that makes a znode match the export.
 type Change struct {
 	Path    string   `json:"path"`
 	Create  bool     `json:"create"`
-	Before  []byte   `json:"before"`
+	Delete  bool     `json:"delete,omitempty"` // only with Import.Prune
+	Before  []byte   `json:"before"`           // nil for a deletion
 	After   []byte   `json:"after"`
 	Version int32    `json:"version"`          // the node's version before the change
 	Access  []string `json:"access,omitempty"` // the ACL of a node to create; empty means the open ACL
-	acl     []client.ACL
-	node    *input
-	session *client.Client // the import's second session, or nil
+
+	acl         []client.ACL
+	czxid       int64          // of a node to delete; 0 if the servers cannot check it
+	hasChildren bool           // of a node to delete
+	node        *input         // nil for a deletion
+	session     *client.Client // the import's second session, or nil
 }
 
-// forEachBatch calls the function 'find' for each batch of the input, and passes the resulting changes to fn. If 'find'
-// fails, fn still gets the changes that were found before the error.
-func forEachBatch(r *reader, fn func([]*Change) error, find func([]*input) ([]*Change, error)) error {
-	for {
-		batch, inputErr := r.batch()
-		if len(batch) == 0 {
-			return inputErr
-		}
-		changes, findErr := find(batch)
-		if len(changes) > 0 {
-			if err := fn(changes); err != nil {
-				return err
-			}
-		}
-		if err := cmp.Or(findErr, inputErr); err != nil {
-			return err
-		}
+func (c *Change) isUpdate() bool { return !c.Create && !c.Delete }
+
+// wrapError adds the change's line, or what it deletes, to err.
+func (c *Change) wrapError(err error) error {
+	if c.Delete {
+		return fmt.Errorf("cannot delete %s: %w", c.Path, err)
 	}
+	return c.node.wrapError(err)
 }
 
 // newCreate returns the change for a missing node.
-func newCreate(root string, n *input) (*Change, error) {
-	acl, err := n.parseACL()
-	if err != nil {
-		return nil, err
+func newCreate(root string, n *input) *Change {
+	c := &Change{Path: join(root, n.Path), Create: true, After: n.data(), acl: n.acl, node: n}
+	switch {
+	case n.acl == nil: // the client's default ACL must not apply, because the original was open
+		c.acl = client.OpenACL()
+	case !isOpen(n.acl):
+		c.Access = formatACL(n.acl)
 	}
-	return &Change{Path: join(root, n.Path), Create: true, After: n.data(), Access: n.ACL, acl: acl, node: n}, nil
+	return c
 }
 
 func compare(ctx context.Context, zk *client.Client, root string, n *input) (*Change, error) {
@@ -60,20 +58,12 @@ func compare(ctx context.Context, zk *client.Client, root string, n *input) (*Ch
 // no change is needed.
 func compareData(root string, n *input, read *client.Result) (*Change, error) {
 	if errors.Is(read.Err, client.ErrNoNode) {
-		return newCreate(root, n)
+		return newCreate(root, n), nil
 	}
-	before, after := read.Data, n.data()
-	switch {
-	case read.Err != nil || sameData(before, after):
+	if read.Err != nil || n.matches(read.Data) {
 		return nil, read.Err
-	case before == nil && len(after) == 0: // exports of versions up to 0.4.0 have empty data in place of none
-		return nil, nil
-	// Empty data and no data count as equal for the top znode, because that is often the root, or was created only to
-	// receive the import.
-	case n.Path == "/" && len(before) == 0 && len(after) == 0:
-		return nil, nil
 	}
-	return &Change{Path: join(root, n.Path), Before: before, After: after, Version: read.Stat.Version, node: n}, nil
+	return &Change{Path: join(root, n.Path), Before: read.Data, After: n.data(), Version: read.Stat.Version, node: n}, nil
 }
 
 // sameData compares data. Unlike bytes.Equal, it distinguishes nil from empty data.
@@ -85,9 +75,12 @@ func (c *Change) AddTo(o *client.Ops) {
 	if c.session != nil {
 		o.SendWith(c.session)
 	}
-	if c.Create {
+	switch {
+	case c.Create:
 		o.Create(c.Path, c.After, client.CreateOptions{ACL: c.acl})
-	} else {
+	case c.Delete:
+		o.Delete(c.Path, c.Version)
+	default:
 		o.Set(c.Path, c.After, c.Version)
 	}
 }
@@ -101,6 +94,9 @@ func (c *Change) createdUnreadable(readErr error) bool {
 // tookEffect reports whether the tree shows a change whose reply was lost.
 func (c *Change) tookEffect(ctx context.Context, zk *client.Client) bool {
 	data, _, err := zk.Get(ctx, c.Path)
+	if c.Delete {
+		return errors.Is(err, client.ErrNoNode)
+	}
 	if err != nil {
 		return c.createdUnreadable(err)
 	}
@@ -113,6 +109,9 @@ func (c *Change) tookEffect(ctx context.Context, zk *client.Client) bool {
 func Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, error) {
 	var ops client.Ops
 	for _, c := range changes {
+		if c.czxid != 0 { // an ephemeral node with the same version may have taken its place
+			ops.CheckCzxid(c.Path, c.czxid, c.Version)
+		}
 		c.AddTo(&ops)
 	}
 	_, err := zk.Multi(ctx, &ops)
@@ -120,13 +119,12 @@ func Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, erro
 		return len(changes), nil
 	}
 	if len(changes) == 1 || ctx.Err() != nil {
-		return 0, changes[0].node.wrapError(err)
+		return 0, changes[0].wrapError(err)
 	}
 	connectionLost := errors.Is(err, client.ErrConnectionLoss)
 	for i, c := range changes {
 		_, err = Apply(ctx, zk, changes[i:i+1])
-		conflicts := errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion)
-		if connectionLost && conflicts && c.tookEffect(ctx, zk) {
+		if connectionLost && isConflict(err) && c.tookEffect(ctx, zk) {
 			continue
 		}
 		if err != nil {
@@ -134,4 +132,10 @@ func Apply(ctx context.Context, zk *client.Client, changes []*Change) (int, erro
 		}
 	}
 	return len(changes), nil
+}
+
+// isConflict reports whether a write has failed because a node is not as it was read.
+func isConflict(err error) bool {
+	conflicts := []error{client.ErrNodeExists, client.ErrNoNode, client.ErrBadVersion, client.ErrNodeReplaced, client.ErrNotEmpty}
+	return slices.ContainsFunc(conflicts, func(conflict error) bool { return errors.Is(err, conflict) })
 }

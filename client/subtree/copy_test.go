@@ -77,7 +77,7 @@ func TestCopyReadsAReplacedZnodeAgain(t *testing.T) {
 
 	done, err := subtree.Copy(t.Context(), zk, []string{"/app", "/app/current"}, "/copy", nil, nil)
 	require.NoError(t, err)
-	require.Equal(t, f.export("/app"), f.export("/copy"))
+	require.Equal(t, f.export("/app/current"), f.export("/copy/current"))
 	f.wantKind("/copy/current", client.ModeContainer, 0)
 	require.Contains(t, strings.Join(done.Warnings, "\n"), "(/copy/current) can disappear")
 }

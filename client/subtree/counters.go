@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 // sequenceOf returns the number at the end of a name, if it looks like that of a sequential node.
@@ -21,20 +22,6 @@ func sequenceOf(name string) (number int64, ok bool) {
 	}
 	n, err := strconv.ParseUint(name[len(name)-digits:], 10, 31)
 	return int64(n), err == nil
-}
-
-// stepsUnnoticed is how far an import may raise a sequence counter beyond the original's, by mistaking a child's name
-// for a sequential one. An export includes Node.Counter only to prevent a larger excess, because versions before 0.7.0
-// cannot read that field.
-const stepsUnnoticed = 1000
-
-// hasNumberFarAbove reports whether an import would mistake one of the names for a sequential one, and raise the
-// parent's sequence counter far beyond its current value because of it.
-func hasNumberFarAbove(names []string, counter int64) bool {
-	return slices.ContainsFunc(names, func(name string) bool {
-		number, ok := sequenceOf(name)
-		return ok && number >= counter+stepsUnnoticed && number < timestampMin
-	})
 }
 
 // counterOf returns the number that a node's next sequential child gets. Cversion counts creations and deletions, and may have wrapped.
@@ -108,12 +95,14 @@ func announceSteps(announce func(message string), steps int64) {
 // because the server closes the connection each time.
 const attemptsMax = 10
 
-// Counters makes the numbers of new sequential nodes continue after those of imported ones. Without it, a queue's next
-// entry would get the name of an imported one, and fail for ever. The zero value is ready to use.
+// Counters makes the numbers of new sequential nodes continue where the originals' would. Without it, numbers would be
+// used again, and a queue's next entry could get the name of an imported one. The zero value is ready to use.
 type Counters struct {
-	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, the limit is 1,000,000, and 100 more
-	// for each sequential node of the input.
+	// StepsMax limits how many children Raise creates and deletes in all. If it is 0, the limit is 1,000,000, and 100
+	// more for each sequential node of the input. If it is negative, the counters stay as they are.
 	StepsMax int64
+	// ExtraSteps raises the limit that applies if StepsMax is 0.
+	ExtraSteps int64
 	// Announce gets a message for people before Raise takes many steps. It may be nil.
 	Announce func(message string)
 
@@ -138,7 +127,9 @@ func (c *Counters) record(root string, n *Node) {
 		c.next, c.exported = map[string]int64{}, map[string]int64{}
 	}
 	if n.Counter != nil {
-		c.exported[join(root, n.Path)] = *n.Counter
+		full := join(root, n.Path)
+		c.exported[full] = *n.Counter
+		c.next[full] = max(c.next[full], *n.Counter)
 	}
 	number, ok := sequenceOf(path.Base(n.Path))
 	if !ok || number >= timestampMin {
@@ -152,44 +143,96 @@ func (c *Counters) record(root string, n *Node) {
 	c.sequentialNodes++
 }
 
-// Raise raises the counters above the numbers of the recorded nodes, beginning with the counters that need the fewest
-// steps. If it cannot raise one, it calls the function 'warn' and goes on.
-func (c *Counters) Raise(ctx context.Context, zk *client.Client, warn func(error)) error {
-	zk = cmp.Or(c.session, zk)
+// lowCounter is a counter that must be raised.
+type lowCounter struct {
+	parent      string
+	next, steps int64
+	exists      bool  // the parent exists already
+	stated      bool  // the input has the counter; otherwise it is a guess from the names of the children
+	err         error // why it cannot be raised
+}
+
+func (l *lowCounter) failure() error {
+	return fmt.Errorf("the sequence counter of %s cannot be raised to %d, so new sequential children would get numbers "+
+		"that are in use or were used before: %w", l.parent, l.next, l.err)
+}
+
+// findLow returns the counters that will be too low once the parents have got as many more children as the function
+// 'creates' says. Those that need the fewest steps come first, and those beyond the limit have an error.
+func (c *Counters) findLow(ctx context.Context, zk *client.Client, creates func(parent string) int64) ([]*lowCounter, error) {
+	if c.StepsMax < 0 {
+		return nil, nil
+	}
 	parents := slices.Sorted(maps.Keys(c.next))
-	steps := make(map[string]int64, len(parents))
-	for _, parent := range parents {
-		stat, _, err := zk.Exists(ctx, parent)
-		if err != nil && !errors.Is(err, client.ErrNoAuth) { // raiseCounter gets ErrNoAuth again, and it becomes a warning
-			return err
+	low := make([]*lowCounter, len(parents))
+	err := parallel.UntilError(len(parents), concurrencyMax, func(i int) error {
+		l := &lowCounter{parent: parents[i], next: c.next[parents[i]]}
+		_, l.stated = c.exported[l.parent]
+		stat, exists, err := zk.Exists(ctx, l.parent)
+		if errors.Is(err, client.ErrNoAuth) {
+			l.err, err = err, nil
 		}
-		steps[parent] = max(0, c.next[parent]-counterOf(&stat))
+		l.exists = exists
+		l.steps = l.next - counterOf(&stat) - creates(l.parent)
+		low[i] = l
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	slices.SortStableFunc(parents, func(a, b string) int { return cmp.Compare(steps[a], steps[b]) })
-	left := cmp.Or(c.StepsMax, stepsFixed+stepsPerNode*c.sequentialNodes)
-	var planned int64
-	for _, parent := range parents {
-		if planned+steps[parent] <= left {
-			planned += steps[parent]
+	low = slices.DeleteFunc(low, func(l *lowCounter) bool { return l.steps <= 0 })
+	slices.SortStableFunc(low, func(a, b *lowCounter) int { return cmp.Compare(a.steps, b.steps) })
+	left := cmp.Or(c.StepsMax, c.ExtraSteps+stepsFixed+stepsPerNode*c.sequentialNodes)
+	for _, l := range low {
+		switch {
+		case l.err != nil:
+		case l.steps > left:
+			l.err = fmt.Errorf("that takes %d steps, and %d are left; 'zabkeeper import' allows more with a higher --counter-steps", l.steps, left)
+		default:
+			left -= l.steps
 		}
 	}
-	announceSteps(c.Announce, planned)
-	for _, parent := range parents {
-		var err error
-		if steps[parent] > left {
-			err = fmt.Errorf("that takes %d steps, and %d are left; if these children are sequential, run 'zabkeeper import' with a higher --counter-steps",
-				steps[parent], left)
-		} else if steps[parent] > 0 {
-			left -= steps[parent]
-			err = raiseCounter(ctx, zk, parent, c.next[parent])
+	return low, nil
+}
+
+// tryStep returns the error with which the servers would refuse a step below an existing parent.
+func tryStep(ctx context.Context, zk *client.Client, parent string) (refusal, err error) {
+	var ops client.Ops
+	addFillers(&ops, parent, 1)
+	return rehearse(ctx, zk, &ops)
+}
+
+// raise raises the counters that are too low, and returns those for which that has failed.
+func (c *Counters) raise(ctx context.Context, zk *client.Client) ([]*lowCounter, error) {
+	zk = cmp.Or(c.session, zk)
+	low, err := c.findLow(ctx, zk, func(string) int64 { return 0 })
+	if err != nil {
+		return nil, err
+	}
+	var steps int64
+	for _, l := range low {
+		if l.err == nil {
+			steps += l.steps
 		}
-		if ctx.Err() != nil {
-			return ctx.Err()
+	}
+	announceSteps(c.Announce, steps)
+	parallel.For(len(low), concurrencyMax, func(i int) {
+		if l := low[i]; l.err == nil {
+			l.err = raiseCounter(ctx, zk, l.parent, l.next)
 		}
-		if err != nil {
-			warn(fmt.Errorf("the counter of %s was not raised to %d, so new sequential children will sort before the imported ones, "+
-				"and may collide with them: %w", parent, c.next[parent], err))
-		}
+	})
+	return slices.DeleteFunc(low, func(l *lowCounter) bool { return l.err == nil }), ctx.Err()
+}
+
+// Raise raises the counters of the recorded nodes. If the limit does not allow all, it prefers those that need the
+// fewest steps. For each one that it cannot raise, it calls the function 'warn'.
+func (c *Counters) Raise(ctx context.Context, zk *client.Client, warn func(error)) error {
+	failed, err := c.raise(ctx, zk)
+	if err != nil {
+		return err
+	}
+	for _, l := range failed {
+		warn(l.failure())
 	}
 	return nil
 }

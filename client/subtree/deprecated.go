@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"cmp"
 	"context"
 	"io"
 
@@ -55,4 +56,24 @@ func compareBatch(ctx context.Context, zk *client.Client, root string, batch []*
 		}
 	}
 	return changes, nil
+}
+
+// forEachBatch calls the function 'find' for each batch of the input, and passes the resulting changes to fn. If 'find'
+// fails, fn still gets the changes that were found before the error.
+func forEachBatch(r *reader, fn func([]*Change) error, find func([]*input) ([]*Change, error)) error {
+	for {
+		batch, inputErr := r.batch()
+		if len(batch) == 0 {
+			return inputErr
+		}
+		changes, findErr := find(batch)
+		if len(changes) > 0 {
+			if err := fn(changes); err != nil {
+				return err
+			}
+		}
+		if err := cmp.Or(findErr, inputErr); err != nil {
+			return err
+		}
+	}
 }

@@ -23,23 +23,25 @@ func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) 
 	})
 }
 
-// ExportWithWarning is Export, and also returns a warning for people if an import will set sequence counters back, or
-// will store hidden digests. Otherwise the warning is "".
+// ExportWithWarning is Export, and also returns a warning for people if the servers have hidden digests. Otherwise the
+// warning is "".
 func ExportWithWarning(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (string, error) {
 	gaps, err := ExportWithGaps(ctx, zk, root, fn, denied)
-	return strings.TrimSpace(gaps.Digests + "\n" + gaps.Counters), err
+	return gaps.Digests, err
 }
 
 // Gaps are messages for people about what an export lacks. Each is "" if it does not apply.
 type Gaps struct {
 	Digests    string // the servers have hidden password hashes, so an import locks their users out
-	Counters   string // an import will set sequence counters back
 	Ephemerals string // ephemeral nodes are left out on purpose
+	// Counters is always "".
+	//
+	// Deprecated: An export has the sequence counters.
+	Counters string
 }
 
 // ExportWithGaps is Export, and also returns what the export lacks.
 func ExportWithGaps(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (Gaps, error) {
-	counters := newSetbacks(root)
 	var hidden hiddenDigests
 	var ephemerals wording.Paths
 	err := export(ctx, zk, root, denied, func(n *exported) error {
@@ -47,14 +49,13 @@ func ExportWithGaps(ctx context.Context, zk *client.Client, root string, fn func
 			ephemerals.Add(join(root, n.Path))
 			return nil
 		}
-		counters.record(&n.Node, n.nextNumber)
 		hidden.record(join(root, n.Path), n.acl)
 		return fn(&n.Node)
 	})
 	if err != nil {
 		return Gaps{}, err
 	}
-	gaps := Gaps{Counters: counters.warning(), Ephemerals: describeEphemerals(&ephemerals)}
+	gaps := Gaps{Ephemerals: describeEphemerals(&ephemerals)}
 	if hidden.paths.Len() > 0 {
 		gaps.Digests = fmt.Sprintf("%s, so an import of this export locks their users out; %s", hidden.problem(), hidden.advice())
 	}
@@ -64,15 +65,17 @@ func ExportWithGaps(ctx context.Context, zk *client.Client, root string, fn func
 // exported is a Node, plus the facts that the export needs while it runs, but does not write to the node's line.
 type exported struct {
 	Node
-	ephemeral  bool
-	acl        []client.ACL
-	nextNumber int64 // the number of its next sequential child
-	children   []string
+	ephemeral bool
+	acl       []client.ACL
+	stat      client.Stat
+	children  []string // their paths
 }
 
+// export is the walk of a subtree that exports, comparisons with a file, and pruning share.
 func export(ctx context.Context, zk *client.Client, root string, denied func(path string), fn func(*exported) error) error {
+	protectedParents := map[string]bool{}
 	read := func(path string) (*exported, error) { return readExported(ctx, zk, root, path) }
-	return parallel.Levels([]string{"/"}, concurrencyMax, read, func(path string, n *exported, err error) (children []string, _ error) {
+	return parallel.Levels([]string{"/"}, concurrencyMax, read, func(path string, n *exported, err error) ([]string, error) {
 		switch {
 		case errors.Is(err, client.ErrNoAuth) && path != "/":
 			denied(path)
@@ -82,13 +85,13 @@ func export(ctx context.Context, zk *client.Client, root string, denied func(pat
 		case err != nil:
 			return nil, err
 		}
-		for _, name := range n.children {
-			child := strings.TrimSuffix(path, "/") + "/" + name
-			if realPath(zk, join(root, child)) != systemPath {
-				children = append(children, child)
-			}
+		if !isOpen(n.acl) && len(n.children) > 0 {
+			protectedParents[path] = true
 		}
-		return children, fn(n)
+		if !isOpen(n.acl) || protectedParents[parentOf(path)] {
+			n.ACL = formatACL(n.acl)
+		}
+		return n.children, fn(n)
 	})
 }
 
@@ -98,12 +101,7 @@ func readExported(ctx context.Context, zk *client.Client, root, path string) (*e
 	if err != nil {
 		return nil, err
 	}
-	n := &exported{
-		Node:       Node{Path: path},
-		ephemeral:  z.Mode == client.ModeEphemeral,
-		acl:        z.ACL,
-		nextNumber: z.Counter(),
-	}
+	n := &exported{Node: Node{Path: path}, ephemeral: z.Mode == client.ModeEphemeral, acl: z.ACL, stat: z.Stat}
 	switch {
 	case z.Data == nil:
 	case utf8.Valid(z.Data):
@@ -111,21 +109,32 @@ func readExported(ctx context.Context, zk *client.Client, root, path string) (*e
 	default:
 		n.Bytes = z.Data
 	}
-	if !isOpen(z.ACL) {
-		for _, a := range z.ACL {
-			n.ACL = append(n.ACL, a.String())
+	var names []string
+	if z.Stat.NumChildren > 0 {
+		if names, _, err = zk.ListAll(ctx, full); err != nil {
+			return nil, err
 		}
 	}
-	if z.Stat.NumChildren == 0 {
-		return n, nil
+	highest := int64(-1) // of the numbers in the names
+	for _, name := range names {
+		child := strings.TrimSuffix(path, "/") + "/" + name
+		if realPath(zk, join(root, child)) != systemPath {
+			n.children = append(n.children, child)
+		}
+		if number, ok := sequenceOf(name); ok {
+			highest = max(highest, number)
+		}
 	}
-	n.children, _, err = zk.ListAll(ctx, full)
-	if err != nil || !hasNumberFarAbove(n.children, z.Counter()) {
-		return n, err
+	counter := z.Counter()
+	if highest >= counter { // sequential children may have been created since the first read
+		stat, _, err := zk.Exists(ctx, full)
+		if err != nil {
+			return nil, err
+		}
+		counter = max(counter, counterOf(&stat))
 	}
-	stat, found, err := zk.Exists(ctx, full) // sequential children may have been created since the first read
-	if counter := counterOf(&stat); found && hasNumberFarAbove(n.children, counter) {
+	if highest >= 0 || counter > int64(len(n.children)) {
 		n.Counter = &counter
 	}
-	return n, err
+	return n, nil
 }

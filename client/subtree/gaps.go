@@ -5,6 +5,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
 // hiddenDigests collects the znodes in whose ACLs the servers have replaced the password hashes by x.
@@ -14,7 +15,7 @@ type hiddenDigests struct {
 }
 
 func (h *hiddenDigests) record(path string, acl []client.ACL) {
-	if !hidesDigests(acl) {
+	if !defaultacl.HidesDigests(acl) {
 		return
 	}
 	if h.paths.Len() == 0 {

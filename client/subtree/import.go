@@ -5,28 +5,38 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
-	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
-	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 // ErrExposure means that an import would store a protected value where everyone can read it.
 var ErrExposure = errors.New("everyone could read protected values")
 
-// Import imports one export into a tree that is protected and in use. Call CompareBatches, and make its changes with
-// Apply or in a transaction. Then raise the Counters, and call Finish, also after an error. Existing nodes keep their
-// ACLs.
+// Import imports one export into a tree that is protected and in use. Call Plan, then the plan's Apply, and then
+// Finish, also after an error. Existing nodes keep their ACLs.
 //
 // A new parent whose ACL would refuse its children gets a temporary entry for the client's login. If the client has no
 // login, the import continues in a second session with a random login, until Finish.
 type Import struct {
 	Client *client.Client
 	Root   string
-	// Replace says that the caller also makes the changes of existing nodes.
+	// Replace also makes the changes of existing nodes.
 	Replace bool
+	// Prune also deletes the nodes that the input lacks, except ephemeral ones and their ancestors. Root must not be the
+	// servers' root, and the input must have a node. It must also end with LastLine, unless InputIsWhole is set.
+	Prune bool
+	// InputIsWhole says that the input cannot have been cut off on its way, because it is a file and not a pipe.
+	InputIsWhole bool
+	// Atomic refuses changes that do not fit into one transaction.
+	Atomic bool
+	// AcceptHiddenDigests imports ACLs that have an x in place of their digests, although no password matches those.
+	AcceptHiddenDigests bool
+	// InheritACLs gives a new node its parent's ACL if the input does not say which ACL it has, as 'zabkeeper create'
+	// does. Otherwise such a node is open.
+	InheritACLs bool
+	// Announce gets messages for people before the import works in batches, or leaves a counter low. It may be nil.
+	Announce func(message string)
 	// DryRun makes Apply only check the changes, as Rehearsal does, and makes Finish change nothing.
 	DryRun   bool
 	Counters Counters
@@ -35,162 +45,43 @@ type Import struct {
 	// Deprecated: An import no longer gives permissions to everyone.
 	Opening func(path string)
 
-	pool *parallel.Pool
-	// hasMultiRead is set only if the server is zabkeeper. ZooKeeper's version is unknown, and before 3.6 it hangs up
-	// on a MultiRead.
-	hasMultiRead bool
-
-	parents    map[string]bool // the input's paths that have children; nil until the method survey has run
-	grants     grants
-	forCreator *input // the first new node whose ACL has the scheme auth
-	dryRun     Rehearsal
-	refusals   refusals
+	plan     *Plan
+	grants   grants
+	dryRun   Rehearsal
+	refusals refusals
 
 	otherACLs wording.Paths
 	hidden    wording.Paths // created with an x in place of their password hashes
 	system    wording.Paths
+	inUse     wording.Paths // not pruned, because they are ephemeral or have such nodes below them
 }
 
 func (im *Import) session() *client.Client { return im.grants.session(im.Client) }
 
-// CompareBatches reads exported nodes, and calls fn with up to a few hundred of those that are missing or have other
-// data. It goes on after a node that the client may not read. With Replace, it first reads the whole input. If a
-// protected value would be stored where everyone can read it, it returns ErrExposure before any call of fn.
+// isAllOrNothing reports whether a refusal or a concurrent change fails the import as a whole. An import that only adds
+// nodes goes on instead, because running it again completes it.
+func (im *Import) isAllOrNothing() bool { return im.Replace || im.Prune || im.Atomic }
+
+func (im *Import) announce(message string) {
+	if im.Announce != nil {
+		im.Announce(message)
+	}
+}
+
+// CompareBatches is Plan for a caller that makes the changes itself, with Apply or in a transaction, and then raises
+// the Counters. It calls fn with up to a few hundred changes at a time.
 func (im *Import) CompareBatches(ctx context.Context, in io.Reader, fn func([]*Change) error) error {
-	r := newReader(in)
-	defer r.close()
-	im.pool = parallel.NewPool(concurrencyMax)
-	defer im.pool.Close()
-	extensions, err := im.Client.Extensions(ctx)
+	p, err := im.Plan(ctx, in)
 	if err != nil {
 		return err
 	}
-	im.hasMultiRead = extensions != 0
-	return forEachBatch(r, fn, func(batch []*input) ([]*Change, error) {
-		// An export without ACLs needs no survey. It is streamed, so that both ends of a pipe work at the same time.
-		if im.parents == nil && (im.Replace || slices.ContainsFunc(batch, (*input).hasACL)) {
-			if err := im.survey(ctx, batch, r); err != nil {
-				return nil, err
-			}
+	defer p.changes.close()
+	return p.Changes(func(changes []*Change) error {
+		if err := im.grantParents(ctx, changes); err != nil {
+			return err
 		}
-		for _, n := range batch {
-			im.Counters.record(im.Root, &n.Node)
-		}
-		return im.compareBatch(ctx, batch)
+		return fn(changes)
 	})
-}
-
-// survey reads ahead, to learn which nodes get children, and which values would be exposed.
-func (im *Import) survey(ctx context.Context, first []*input, r *reader) error {
-	im.parents = map[string]bool{}
-	var exposed wording.Paths
-	inspect := func(batch []*input) error {
-		var protected []*input
-		for _, n := range batch {
-			im.parents[path.Dir(n.Path)] = true
-			if im.Replace && n.isProtectedValue() {
-				protected = append(protected, n)
-			}
-		}
-		exposes := make([]bool, len(protected))
-		err := parallel.UntilError(len(protected), concurrencyMax, func(i int) (err error) {
-			exposes[i], err = im.wouldExpose(ctx, protected[i])
-			return err
-		})
-		for i, n := range protected {
-			if exposes[i] {
-				exposed.Add(join(im.Root, n.Path))
-			}
-		}
-		return err
-	}
-	if err := inspect(first); err != nil {
-		return err
-	}
-	if err := r.lookAhead(!slices.ContainsFunc(first, (*input).hasACL), inspect); err != nil || exposed.Len() == 0 {
-		return err
-	}
-	return fmt.Errorf("nothing was changed, because %w", exposureError(&exposed))
-}
-
-// wouldExpose reports whether a protected value would replace other data that everyone can read.
-func (im *Import) wouldExpose(ctx context.Context, n *input) (bool, error) {
-	acl, _, err := readACL(ctx, im.session(), join(im.Root, n.Path))
-	var c *Change
-	if err == nil && everyoneCanRead(acl) {
-		c, err = compare(ctx, im.session(), im.Root, n)
-	}
-	if errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrBadArguments) {
-		return false, nil // the comparison deals with these
-	}
-	return c != nil && !c.Create, err
-}
-
-func exposureError(paths *wording.Paths) error {
-	return fmt.Errorf("%w: the input protects %s, but the existing ACL does not; "+
-		`first protect them with setAcl, or delete them, or remove "acl" from their lines`, ErrExposure, paths)
-}
-
-// compareBatch returns the changes up to the first error.
-func (im *Import) compareBatch(ctx context.Context, batch []*input) (changes []*Change, stopErr error) {
-	found := im.compareNodes(ctx, batch)
-	for i, n := range batch {
-		c := found[i]
-		if errors.Is(c.err, client.ErrNoAuth) {
-			im.refusals.paths.Add(join(im.Root, n.Path))
-			continue
-		}
-		if c.err == nil {
-			c.err = im.judge(ctx, n, c)
-		}
-		if c.err != nil {
-			stopErr = n.wrapError(c.err)
-			break
-		}
-		if c.change != nil {
-			changes = append(changes, c.change)
-		}
-	}
-	if err := im.grantParents(ctx, changes); err != nil {
-		return nil, err
-	}
-	return changes, stopErr
-}
-
-// judge records the warnings about a node, or returns an error if the node must not be imported.
-func (im *Import) judge(ctx context.Context, n *input, c comparison) error {
-	full := join(im.Root, n.Path)
-	if c.change != nil && within(realPath(im.Client, full), systemPath) && realPath(im.Client, im.Root) == "/" {
-		im.system.Add(full)
-	}
-	if c.acl == nil {
-		if hidesDigests(c.change.acl) {
-			im.hidden.Add(full)
-		}
-		return nil
-	}
-	wanted, err := n.parseACL()
-	if err != nil { // an invalid ACL matters only for a node that must be created
-		im.otherACLs.Add(full)
-		return nil //nolint:nilerr // see above
-	}
-	if im.Replace && c.change != nil && n.isProtectedValue() && everyoneCanRead(c.acl) { // the ACL was opened since the survey
-		var exposed wording.Paths
-		exposed.Add(full)
-		return exposureError(&exposed)
-	}
-	if sameACL(c.acl, wanted) {
-		return nil
-	}
-	if im.parents[n.Path] {
-		if c.acl, err = im.grants.adopt(ctx, im.Client, parent{path: full, acl: wanted}, c.acl); err != nil {
-			return err
-		}
-	}
-	if !sameACL(c.acl, wanted) {
-		im.otherACLs.Add(full)
-	}
-	return nil
 }
 
 // grantParents lets the client create the children of the nodes that these changes create.
@@ -198,19 +89,13 @@ func (im *Import) grantParents(ctx context.Context, changes []*Change) error {
 	var creates []*Change
 	var parents []parent
 	for _, c := range changes {
-		if c.Create && im.parents[c.node.Path] {
+		if c.Create && im.plan.outline.get(c.node.Path).has(getsChildren) {
 			creates = append(creates, c)
 			parents = append(parents, parent{path: c.Path, acl: c.acl})
-		}
-		if im.forCreator == nil && namesCreator(c.acl) {
-			im.forCreator = c.node
 		}
 	}
 	if err := im.grants.prepare(ctx, im.Client, parents); err != nil {
 		return err
-	}
-	if im.grants.second != nil && im.forCreator != nil { // the node would belong to the temporary login
-		return im.forCreator.wrapError(fmt.Errorf("%w: the scheme auth needs a login; log in with --auth", client.ErrInvalidACL))
 	}
 	im.Counters.session = im.grants.second
 	for _, c := range changes {
@@ -225,6 +110,9 @@ func (im *Import) grantParents(ctx context.Context, changes []*Change) error {
 // Finish removes the permissions that the import has given itself to create children, and ends its
 // second session. After ctx has ended, it goes on as long as the servers answer within five seconds.
 func (im *Import) Finish(ctx context.Context) error {
+	if im.plan != nil {
+		im.plan.changes.close()
+	}
 	im.Counters.session = nil
 	defer im.grants.close(ctx, im.Client)
 	if im.DryRun {
@@ -247,7 +135,7 @@ func (e *incompleteError) Error() string { return "permission denied for " + e.p
 
 func (*incompleteError) Unwrap() error { return client.ErrNoAuth }
 
-// Warnings returns messages for people about ACLs, and about nodes in /zookeeper.
+// Warnings returns messages for people about ACLs, nodes in /zookeeper, and nodes that were not pruned.
 func (im *Import) Warnings() (all []string) {
 	warn := func(format string, paths *wording.Paths) {
 		if paths.Len() > 0 {
@@ -258,5 +146,6 @@ func (im *Import) Warnings() (all []string) {
 	warn("the input has an x instead of the digests in the ACL of %s, which locks their users out; "+
 		"export the originals again with a login that has the permission ADMIN, delete the imported copies, and import again", &im.hidden)
 	warn("the input puts %s into /zookeeper, which belongs to the servers, and which exports leave out", &im.system)
+	warn("kept %s that the input lacks, because ephemeral nodes and their parents are never pruned", &im.inUse)
 	return all
 }

@@ -19,7 +19,7 @@ import (
 
 // importAll imports an export at /app, and returns how many changes it has made.
 func (f fixture) importAll(export string) (made int, _ error) {
-	im := subtree.Import{Client: f.zk, Root: "/app"}
+	im := subtree.Import{Client: f.zk, Root: "/app", AcceptHiddenDigests: true}
 	err := im.CompareBatches(f.Context(), strings.NewReader(export), func(changes []*subtree.Change) error {
 		return im.Apply(f.Context(), changes, func(*subtree.Change) { made++ })
 	})

@@ -10,7 +10,7 @@ import (
 )
 
 // Apply is like the function Apply, and calls the function 'made' for each change that it has made. It continues after
-// a refusal, after a lost connection, and if a node was deleted since its comparison.
+// a refused create or update, after a lost connection, and if a node was deleted since its comparison.
 func (im *Import) Apply(ctx context.Context, changes []*Change, made func(*Change)) error {
 	for {
 		changes = im.refusals.withoutHopeless(changes)
@@ -24,7 +24,11 @@ func (im *Import) Apply(ctx context.Context, changes []*Change, made func(*Chang
 		if err == nil {
 			return nil
 		}
-		if err := im.settle(ctx, changes[done], err, made); err != nil {
+		settle := im.settle
+		if changes[done].Delete {
+			settle = im.settleDeletion
+		}
+		if err := settle(ctx, changes[done], err, made); err != nil {
 			return err
 		}
 		changes = changes[done+1:]
@@ -64,6 +68,8 @@ func (im *Import) settle(ctx context.Context, c *Change, err error, made func(*C
 			return nil
 		case now == nil: // another client has created the same node
 			return nil
+		case now.Create && !c.Create && c.node.acl == nil: // the parent's ACL, which it would inherit, was not read
+			return err
 		case now.Create && !c.Create:
 			c = now
 			if err := im.grantParents(ctx, []*Change{c}); err != nil {
@@ -78,6 +84,22 @@ func (im *Import) settle(ctx context.Context, c *Change, err error, made func(*C
 		}
 	}
 	return err
+}
+
+// settleDeletion is settle for a deletion, which stops the import if it is refused.
+func (im *Import) settleDeletion(ctx context.Context, c *Change, err error, made func(*Change)) error {
+	lost := false
+	for attempt := 1; errors.Is(err, client.ErrConnectionLoss) && attempt < attemptsMax; attempt++ {
+		lost = true
+		_, err = im.send(ctx, []*Change{c})
+	}
+	if err != nil && !errors.Is(err, client.ErrNoNode) {
+		return err
+	}
+	if lost { // otherwise another client has deleted it
+		made(c)
+	}
+	return nil
 }
 
 // refusalsPerParentMax is how many refused creates below one parent an import accepts before it skips the remaining
@@ -105,16 +127,17 @@ func (r *refusals) record(c *Change) {
 	r.byParent[c.Path] = refusalsPerParentMax
 }
 
-// withoutHopeless removes the creates whose parent has reached refusalsPerParentMax, and records them as refused.
+// withoutHopeless removes the creates whose parent has reached refusalsPerParentMax, and records them as refused. After
+// any refusal it also removes the deletions, because what replaces their nodes may be missing.
 func (r *refusals) withoutHopeless(changes []*Change) []*Change {
-	if len(r.byParent) == 0 {
+	if r.paths.Len() == 0 {
 		return changes
 	}
 	var rest []*Change
 	for _, c := range changes {
 		if c.Create && r.byParent[path.Dir(c.Path)] >= refusalsPerParentMax {
 			r.record(c)
-		} else {
+		} else if !c.Delete {
 			rest = append(rest, c)
 		}
 	}

@@ -2,15 +2,15 @@ package subtree
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/client/subtree/internal/spool"
+	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -26,25 +26,37 @@ const nodeBytesMax = 6 * 16 << 20
 
 var errTooLong = errors.New("it is longer than any server accepts")
 
-// limitedReader fails with errTooLong once it has read up to the offset in its field 'end'.
-type limitedReader struct {
+// source counts the lines of an input. It fails with errTooLong once it has read up to the offset in its field 'end'.
+type source struct {
 	io.Reader
 	read, end int64
+	lineEnds  int
+	uncounted bytes.Buffer // the last bytes that were read
 }
 
-func (r *limitedReader) Read(p []byte) (int, error) {
-	if r.read == r.end {
+func (s *source) Read(p []byte) (int, error) {
+	if s.read == s.end {
 		return 0, errTooLong
 	}
-	n, err := r.Reader.Read(p[:min(int64(len(p)), r.end-r.read)])
-	r.read += int64(n)
+	n, err := s.Reader.Read(p[:min(int64(len(p)), s.end-s.read)])
+	s.read += int64(n)
+	s.uncounted.Write(p[:n])
 	return n, err
+}
+
+// lineAt returns the number of the line that has the byte at an offset. The offsets of the calls must not decrease.
+func (s *source) lineAt(offset int64) int {
+	before := s.uncounted.Next(s.uncounted.Len() - int(s.read-offset))
+	s.lineEnds += bytes.Count(before, []byte("\n"))
+	return s.lineEnds + 1
 }
 
 // input is a node that was read.
 type input struct {
 	Node
-	number int // 1 for the first one
+	line      int
+	announced bool         // it comes after FirstLine
+	acl       []client.ACL // nil if the input does not say which ACL the node has
 }
 
 func (n *input) data() []byte {
@@ -54,151 +66,165 @@ func (n *input) data() []byte {
 	return n.Bytes
 }
 
-func (n *input) hasACL() bool { return len(n.ACL) > 0 }
-
-func (n *input) parseACL() (acl []client.ACL, _ error) {
-	if !n.hasACL() {
-		// A node that was exported without an ACL had the open ACL, so the client's default ACL must not apply.
-		return client.OpenACL(), nil
+// matches reports whether an import leaves a znode with this data as it is.
+func (n *input) matches(stored []byte) bool {
+	data := n.data()
+	if len(stored) > 0 || len(data) > 0 {
+		return bytes.Equal(stored, data)
 	}
-	for _, text := range n.ACL {
-		entry, err := wire.ParseACL(text)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrInput, err)
-		}
-		acl = append(acl, entry)
-	}
-	return acl, nil
+	// Empty data and no data count as equal for the top znode, because that is often the root, or was created only to
+	// receive the import. Exports of versions up to 0.4.0 have empty data in place of none.
+	return sameData(stored, data) || n.Path == "/" || stored == nil && !n.announced
 }
 
 // isProtectedValue reports whether the node has data that not everyone may read.
 func (n *input) isProtectedValue() bool {
 	hasData := len(n.Bytes) > 0 || n.Text != nil && *n.Text != ""
-	if !hasData || !n.hasACL() {
-		return false
+	return hasData && len(n.ACL) > 0 && !everyoneCanRead(n.acl)
+}
+
+// check returns what is wrong with the node's fields, and parses its ACL.
+func (n *input) check() error {
+	switch {
+	case wire.CheckPath(n.Path) != wire.OK:
+		return errors.New(`"path" must be a valid path that begins with a slash, such as "/name", or "/" for the top`)
+	case n.Text != nil && n.Bytes != nil:
+		return errors.New(`it has both "text" and "bytes"; remove one`)
+	case n.Counter != nil && (*n.Counter < 0 || *n.Counter > math.MaxInt32):
+		return fmt.Errorf(`"counter" must be between 0 and %d`, math.MaxInt32)
 	}
-	acl, _ := n.parseACL() // an ACL with a mistake allows nothing
-	return !everyoneCanRead(acl)
+	for _, text := range n.ACL {
+		entry, err := wire.ParseACL(text)
+		if err != nil {
+			return err
+		}
+		n.acl = append(n.acl, entry)
+	}
+	return nil
 }
 
-// wrapError adds the node's number and path to err.
+// wrapError adds the node's line and path to err.
 func (n *input) wrapError(err error) error {
-	return fmt.Errorf("node %d of the input, %s: %w", n.number, cmp.Or(n.Path, "unreadable"), err)
+	err = errortext.InWords(err)
+	if n.Path == "" {
+		return fmt.Errorf("line %d of the input: %w", n.line, err)
+	}
+	return fmt.Errorf("line %d of the input, %s: %w", n.line, n.Path, err)
 }
 
-// reader reads exported nodes in batches.
-type reader struct {
-	in    *limitedReader
-	json  *json.Decoder
-	count int
-	next  *input // read already, but not part of the last batch
+// unusableError is an ErrInput whose text says all that people need.
+type unusableError string
 
-	failed bool         // the input has an error, so nothing follows
-	spool  *spool.Spool // has what lookAhead has read; nil before that
+func (e unusableError) Error() string { return string(e) }
+
+func (unusableError) Unwrap() error { return ErrInput }
+
+// reader reads exported nodes, and checks each line and the marks that enclose them.
+type reader struct {
+	in   *source
+	json *json.Decoder
+	mark string // the last one that was read
+	line int    // of the last node or mark
 }
 
 func newReader(in io.Reader) *reader {
-	b := &limitedReader{Reader: in}
-	r := &reader{in: b, json: json.NewDecoder(b)}
+	s := &source{Reader: in}
+	r := &reader{in: s, json: json.NewDecoder(s)}
 	r.json.DisallowUnknownFields()
 	return r
 }
 
 // batch returns the next nodes, or none at the end of the input. If the input after these nodes cannot be read, it also
-// returns an error. A batch never has the same path twice, because the second node must be compared with the result of
-// the first.
-func (r *reader) batch() ([]*input, error) {
-	var batch []*input
-	paths, start := map[string]bool{}, r.json.InputOffset()
-	for len(batch) < batchNodesMax && r.json.InputOffset()-start < batchBytesMax {
-		n := r.next
-		r.next = nil
+// returns an error.
+func (r *reader) batch() (batch []*input, _ error) {
+	for start := r.json.InputOffset(); len(batch) < batchNodesMax && r.json.InputOffset()-start < batchBytesMax || len(batch) == 0; {
+		n, err := r.node()
 		if n == nil {
-			var err error
-			if n, err = r.node(); n == nil {
-				r.failed = err != nil
-				return batch, err
-			}
+			return batch, err
 		}
-		if paths[n.Path] {
-			r.next = n
-			break
-		}
-		paths[n.Path] = true
 		batch = append(batch, n)
 	}
 	return batch, nil
 }
 
-// lookAhead calls fn for the remaining batches, up to the first error in the input, and then rewinds, so that r.batch()
-// returns them again. If onlyForACLs is set and the remaining input has no ACL, it may skip decoding that input and
-// calling fn.
-func (r *reader) lookAhead(onlyForACLs bool, fn func([]*input) error) error {
-	if r.failed {
-		return nil
-	}
-	r.spool = spool.New(io.MultiReader(r.json.Buffered(), r.in.Reader))
-	needed := !onlyForACLs || r.next != nil || mentionsACL(r.spool)
-	ahead := newReader(r.spool.Again())
-	ahead.next = r.next
-	for needed && !ahead.failed {
-		// Ignore an error in the input here. r.batch() reports it again after the rewind.
-		batch, _ := ahead.batch()
-		if len(batch) == 0 {
-			break
-		}
-		if err := fn(batch); err != nil {
-			return err
-		}
-	}
-	if err := r.spool.Err(); errors.Is(err, spool.ErrNoSpace) { // a partial import would leave protected parents without children
-		return err
-	}
-	again := newReader(r.spool.Again())
-	r.in, r.json = again.in, again.json
-	return nil
-}
-
-// mentionsACL reports whether the input contains the JSON key "acl", in upper or lower case.
-func mentionsACL(in io.Reader) bool {
-	key := []byte(`"acl"`)
-	window := make([]byte, len(key)+batchBytesMax) // it begins with the end of the last read
-	for {
-		n, err := in.Read(window[len(key):])
-		if bytes.Contains(bytes.ToLower(window[:len(key)+n]), key) {
-			return true
-		}
-		if err != nil {
-			return false
-		}
-		copy(window, window[n:n+len(key)])
-	}
-}
-
-func (r *reader) close() {
-	if r.spool != nil {
-		r.spool.Close()
-	}
-}
-
 // node returns the next node, or nil at the end of the input and after an error.
 func (r *reader) node() (*input, error) {
-	r.count++
-	n := &input{number: r.count}
+	for {
+		n := new(input)
+		mark, err := r.decode(n)
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil, r.checkEnd()
+		case err != nil:
+			return nil, n.wrapError(err)
+		}
+		r.line = n.line
+		if mark == nil {
+			if err := r.checkNode(n); err != nil {
+				return nil, n.wrapError(err)
+			}
+			return n, nil
+		}
+		if err := r.checkMark(*mark, n); err != nil {
+			return nil, n.wrapError(err)
+		}
+		r.mark = *mark
+	}
+}
+
+// decode reads the next line into n. If that line is a mark, it returns the mark's word.
+func (r *reader) decode(n *input) (mark *string, _ error) {
 	r.in.end = r.json.InputOffset() + nodeBytesMax
+	r.json.More() // skips white space
+	n.line = r.in.lineAt(r.json.InputOffset())
+	line := struct {
+		*Node
+		Export *string `json:"export"`
+	}{Node: &n.Node}
 	const format = `each line must look like {"path":"/name","text":"value"}`
 	var kind *json.UnmarshalTypeError
 	var syntax *json.SyntaxError
-	switch err := r.json.Decode(&n.Node); {
-	case errors.Is(err, io.EOF):
-		return nil, nil
+	switch err := r.json.Decode(&line); {
+	case err == nil, errors.Is(err, io.EOF):
+		return line.Export, err
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, unusableError("the input ends in the middle of this line; it was cut off, or a quote or a brace is missing")
 	case errors.As(err, &kind):
-		return nil, n.wrapError(fmt.Errorf("%w: it has a JSON %s where 'zabkeeper export' writes something else; %s",
-			ErrInput, kind.Value, format))
-	case errors.As(err, &syntax), err != nil && strings.HasPrefix(err.Error(), "json: unknown field"): // that error has no type
-		return nil, n.wrapError(fmt.Errorf("%w: %w; %s", ErrInput, err, format))
-	case err != nil:
-		return nil, n.wrapError(fmt.Errorf("%w: %w", ErrInput, err))
+		return nil, fmt.Errorf("%w: it has a JSON %s where 'zabkeeper export' writes something else; %s", ErrInput, kind.Value, format)
+	case errors.As(err, &syntax), strings.HasPrefix(err.Error(), "json: unknown field"): // that error has no type
+		return nil, fmt.Errorf("%w: %w; %s", ErrInput, err, format)
+	default:
+		return nil, fmt.Errorf("%w: %w", ErrInput, err)
 	}
-	return n, nil
+}
+
+func (r *reader) checkNode(n *input) error {
+	if r.mark == markEnd {
+		return unusableError("it comes after " + LastLine + "; move it before that line")
+	}
+	n.announced = r.mark == markBegin
+	if err := n.check(); err != nil {
+		return fmt.Errorf("%w: %w", ErrInput, err)
+	}
+	return nil
+}
+
+func (r *reader) checkMark(mark string, line *input) error {
+	switch {
+	case mark != markBegin && mark != markEnd, line.Path != "":
+		return unusableError(`only the lines ` + FirstLine + ` and ` + LastLine + ` can have the field "export"`)
+	case mark == markBegin && r.mark == markBegin:
+		return unusableError("another export begins here, but the one before it is incomplete, because it lacks " + LastLine)
+	case mark == markEnd && r.mark != markBegin:
+		return unusableError("an export ends here, but its beginning, " + FirstLine + ", is missing; a filter must keep both lines, or drop both")
+	}
+	return nil
+}
+
+func (r *reader) checkEnd() error {
+	if r.mark != markBegin {
+		return nil
+	}
+	return unusableError(fmt.Sprintf("the export is incomplete: it ends after line %d, without %s; export it again; "+
+		"if a filter has dropped that line, let it keep the line, or drop the first line too", r.line, LastLine))
 }

@@ -20,7 +20,7 @@ func (endlessText) Read(p []byte) (int, error) {
 func TestEndlessNodeIsRefused(t *testing.T) {
 	r := newReader(io.MultiReader(strings.NewReader(`{"path":"/a"} {"path":"/b","text":"`), endlessText{}))
 	batch, err := r.batch()
-	if len(batch) != 1 || !errors.Is(err, ErrInput) || !errors.Is(err, errTooLong) || !strings.HasPrefix(err.Error(), "node 2 of the input") {
+	if len(batch) != 1 || !errors.Is(err, ErrInput) || !errors.Is(err, errTooLong) || !strings.HasPrefix(err.Error(), "line 1 of the input") {
 		t.Errorf("got %d nodes, %v", len(batch), err)
 	}
 }
@@ -30,6 +30,16 @@ func TestOtherFormatsAreShownTheRightOne(t *testing.T) {
 		_, err := newReader(strings.NewReader(text)).batch()
 		if !errors.Is(err, ErrInput) || !strings.Contains(err.Error(), `{"path":"/name","text":"value"}`) {
 			t.Errorf("%s: got %v", text, err)
+		}
+	}
+}
+
+func TestEveryCutOfAnExportIsNoticed(t *testing.T) {
+	const export = FirstLine + "\n" + `{"path":"/","text":"ü"}` + "\n" + `{"path":"/a","acl":["world:anyone:r"],"counter":12}` + "\n" + LastLine
+	for length := 1; length <= len(export); length++ {
+		_, err := newReader(strings.NewReader(export[:length])).batch()
+		if errors.Is(err, ErrInput) != (length < len(export)) {
+			t.Errorf("%q: got %v", export[:length], err)
 		}
 	}
 }

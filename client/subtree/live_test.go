@@ -182,9 +182,7 @@ func TestExportTellsNumbersThatAreNotSequential(t *testing.T) {
 	f.create("/shop/order-", "", client.ModePersistentSequential)
 	f.create("/shop/eu", "", client.ModePersistent)
 	f.create("/shop/eu/store-0000000042", "", client.ModePersistent)
-	require.NotContains(t, f.export("/shop"), "counter", "earlier versions must be able to read this export")
-
 	f.create("/shop/customer-0000009500", "", client.ModePersistent)
 	require.Empty(t, f.load("/copy", f.export("/shop"), subtree.Counters{}))
-	require.Equal(t, "/copy/order-0000000003", f.create("/copy/order-", "", client.ModePersistentSequential))
+	require.Equal(t, "/copy/order-0000000004", f.create("/copy/order-", "", client.ModePersistentSequential))
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
 // ownEntries distinguishes this client's temporary ACL entries (see grants) from other users' entries with the same
@@ -40,7 +41,7 @@ func (o *ownEntries) without(ctx context.Context, zk *client.Client, p parent, c
 // how logins become the IDs of entries.
 func (o *ownEntries) has(ctx context.Context, zk *client.Client, parent string, entry client.ACL) (bool, error) {
 	switch {
-	case entry.Perms != grantPerms, entry.ID.Scheme == "ip":
+	case entry.Perms != defaultacl.TemporaryPerms, entry.ID.Scheme == "ip":
 		return false, nil
 	case entry.ID.Scheme == "world": // version 0.12.0 added it for a client without a login
 		return true, nil

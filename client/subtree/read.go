@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
 // Znode is what a client can learn about a znode, apart from its children.
@@ -30,7 +31,7 @@ func (z *Znode) Counter() int64 { return counterOf(&z.Stat) }
 
 // HidesDigests reports whether the ACL has an x in place of its digests, as servers show it to a
 // client without the permission ADMIN. No password matches a copy of such an entry.
-func (z *Znode) HidesDigests() bool { return hidesDigests(z.ACL) }
+func (z *Znode) HidesDigests() bool { return defaultacl.HidesDigests(z.ACL) }
 
 // Reader reads whole znodes, for everything that copies or compares them.
 type Reader struct {

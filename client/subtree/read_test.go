@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
 func TestCounter(t *testing.T) {
@@ -45,7 +46,7 @@ func TestHiddenDigestsDifferFromAStoredX(t *testing.T) {
 		"digest:a:x:cdrw,digest:b:hash=:a": false,
 		"sasl:a:x:cdrwa":                   false,
 	} {
-		assert.Equal(t, hidden, hidesDigests(parseACL(t, text)), text)
+		assert.Equal(t, hidden, defaultacl.HidesDigests(parseACL(t, text)), text)
 	}
 }
 

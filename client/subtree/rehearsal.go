@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -8,7 +9,36 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
+
+// rehearse sends operations in a transaction that fails on purpose. It returns the error with which the servers would
+// refuse them, if any. It appends to ops.
+func rehearse(ctx context.Context, zk *client.Client, ops *client.Ops) (refusal, err error) {
+	addFailure(ops)
+	var results []client.Result
+	err = retryOnConnectionLoss(func() (err error) {
+		results, err = zk.Multi(ctx, ops)
+		return err
+	})
+	switch {
+	case results == nil:
+		return nil, err
+	case failedOperation(results) == len(results)-1:
+		return nil, nil
+	}
+	return err, nil
+}
+
+// addFailure adds an operation that always fails.
+func addFailure(ops *client.Ops) { ops.Check("/", math.MaxInt32) }
+
+// failedOperation returns the index of the operation that has made a transaction fail, or -1.
+func failedOperation(results []client.Result) int {
+	return slices.IndexFunc(results, func(r client.Result) bool {
+		return r.Err != nil && !errors.Is(r.Err, wire.ErrRuntimeInconsistency)
+	})
+}
 
 // Rehearsal is a dry run: it finds out whether changes would succeed, and makes none of them.
 type Rehearsal struct {
@@ -23,18 +53,19 @@ func (r *Rehearsal) Apply(ctx context.Context, zk *client.Client, changes []*Cha
 		c.AddTo(&ops)
 	}
 	for _, c := range changes {
-		c.AddTo(&ops)
+		if !c.hasChildren { // the deletion of its children may have been part of an earlier batch
+			c.AddTo(&ops)
+		}
 	}
-	ops.Check("/", math.MaxInt32)
-	results, err := zk.Multi(ctx, &ops)
-	if len(results) > 0 && errors.Is(results[len(results)-1].Err, client.ErrBadVersion) {
+	refusal, err := rehearse(ctx, zk, &ops)
+	if err = cmp.Or(err, refusal); err == nil {
 		for _, c := range changes {
 			r.recordCreate(c)
 		}
 		return len(changes), nil
 	}
 	if len(changes) == 1 || errors.Is(err, client.ErrConnectionLoss) || ctx.Err() != nil {
-		return 0, changes[0].node.wrapError(err)
+		return 0, changes[0].wrapError(err)
 	}
 	for i := range changes {
 		if _, err = r.Apply(ctx, zk, changes[i:i+1]); err != nil {

@@ -9,16 +9,25 @@ package subtree
 
 import "errors"
 
+// FirstLine and LastLine enclose the nodes in a file. The first announces the last, which must be written only if the
+// export is complete, so that an import notices a file that was cut off.
+const (
+	FirstLine = `{"export":"` + markBegin + `"}`
+	LastLine  = `{"export":"` + markEnd + `"}`
+
+	markBegin, markEnd = "begin", "end"
+)
+
 // Node is an exported node. In a file, each node is one line of JSON. A node with neither Text nor Bytes has null data,
 // which clients can distinguish from empty data.
 type Node struct {
-	Path  string   `json:"path"`            // relative to the exported node, which is "/"
-	Text  *string  `json:"text,omitempty"`  // the data, if it is text
-	Bytes []byte   `json:"bytes,omitempty"` // the data in base64, if it is not
-	ACL   []string `json:"acl,omitempty"`   // scheme:id:perms; empty means world:anyone:cdrwa
-	// Counter is the number that the next sequential child would get. It is set only if a child's name ends with a far
-	// higher number. Without the field, an import would mistake that child for a sequential one. In all other cases the
-	// field is left out, because versions before 0.7.0 refuse a line with this field.
+	Path  string  `json:"path"`            // relative to the exported node, which is "/"
+	Text  *string `json:"text,omitempty"`  // the data, if it is text
+	Bytes []byte  `json:"bytes,omitempty"` // the data in base64, if it is not
+	// ACL has entries of the form scheme:id:perms. An export leaves out the open ACL, unless the parent is protected.
+	ACL []string `json:"acl,omitempty"`
+	// Counter is the number that the next sequential child would get. An export leaves it out if the node has never
+	// lost a child, and no child's name looks sequential, because no number can have been used then.
 	Counter *int64 `json:"counter,omitempty"`
 }
 

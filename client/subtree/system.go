@@ -29,3 +29,11 @@ func join(root, path string) string {
 	}
 	return strings.TrimSuffix(root, "/") + path
 }
+
+// parentOf returns the parent of a valid path, or "" for the top.
+func parentOf(path string) string {
+	if path == "/" {
+		return ""
+	}
+	return path[:max(1, strings.LastIndexByte(path, '/'))]
+}

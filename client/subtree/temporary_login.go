@@ -7,11 +7,8 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
-
-// temporaryUser is the user name of the temporary login. If a killed command leaves an ACL entry behind, the name tells
-// people where the entry comes from.
-const temporaryUser = "zabkeeper-temporary"
 
 // closeTime limits the wait for the end of the second session. It is short, because that session has no ephemeral
 // znodes, and so may just as well expire.
@@ -27,7 +24,7 @@ func dialTemporary(ctx context.Context, zk *client.Client) (*client.Client, erro
 	if err != nil {
 		return nil, err
 	}
-	login := []byte(temporaryUser + ":" + rand.Text())
+	login := []byte(defaultacl.TemporaryUser + ":" + rand.Text())
 	err = retryOnConnectionLoss(func() error { return second.AddAuth(ctx, "digest", login) })
 	if err == nil {
 		err = syncSession(ctx, second)

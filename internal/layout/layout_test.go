@@ -137,6 +137,7 @@ var allowedImports = map[string][]string{
 		"client/subtree/internal/spool",
 		"internal/diagnostics/wording",
 		"internal/parallel",
+		"internal/security/defaultacl",
 		"wire",
 	},
 }

@@ -69,7 +69,7 @@ func TestRequests(t *testing.T) {
 		{"PUT", "/api/subtree?path=/a", "", "\ufeff{\"path\":\"/\",\"text\":\"2\"}\r\n", 200, `"path":"/a"`},
 		{"PUT", "/api/subtree?path=/a", "", "{\"path\":\"/\",\"text\":\"\xfc\"}", 400, "UTF-8"},
 		{"PUT", "/api/subtree?path=/a&apply=other", "", `{"path":"/","text":"2"}`, 409, "import again"},
-		{"PUT", "/api/subtree?path=/a", "", `{"nonesuch":1}`, 400, "node 1 of the input"},
+		{"PUT", "/api/subtree?path=/a", "", `{"nonesuch":1}`, 400, "line 1 of the input"},
 		{"PUT", "/api/acl?path=/a&version=0", "", `["world:anyone:cdrwa","ip:10.0.0.1:r"]`, 200, "null"},
 		{"GET", "/api/node?path=/a", "", "", 200, `"acl":["world:anyone:cdrwa","ip:10.0.0.1:r"]`},
 		{"PUT", "/api/acl?path=/a&version=0", "", `["world:anyone:r"]`, 409, "version does not match"},

@@ -2,7 +2,6 @@ package page
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -39,10 +38,16 @@ func exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 		}
 		return nil
 	}, func(path string) { denied = append(denied, path) })
+	lastLine := subtree.LastLine
+	if len(denied) > 0 || gaps.Digests != "" {
+		lastLine = ""
+	}
 	return map[string]any{
+		"first_line": subtree.FirstLine,
 		"nodes":      nodes,
+		"last_line":  lastLine,
 		"denied":     denied,
-		"warning":    gaps.Counters,
+		"warning":    "", // programs may read the fields of a released route
 		"digests":    gaps.Digests,
 		"ephemerals": gaps.Ephemerals,
 	}, err
@@ -56,17 +61,27 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ an
 	if err != nil {
 		return nil, errImport
 	}
-	changes, ops := []*subtree.Change{}, client.Ops{}
-	im := subtree.Import{Client: c, Root: query.Get("path"), Replace: true, DryRun: true}
+	var warnings []string
+	im := subtree.Import{
+		Client:      c,
+		Root:        query.Get("path"),
+		Replace:     true,
+		Atomic:      true,
+		InheritACLs: true,
+		DryRun:      true,
+		Announce:    func(message string) { warnings = append(warnings, message) },
+	}
 	defer func() { err = errors.Join(err, im.Finish(ctx)) }()
-	err = im.CompareBatches(ctx, textfile.NewStrictReader(bytes.NewReader(body)), func(batch []*subtree.Change) error {
+	plan, err := im.Plan(ctx, textfile.NewStrictReader(bytes.NewReader(body)))
+	if err != nil {
+		return nil, err
+	}
+	changes := []*subtree.Change{}
+	err = plan.Changes(func(batch []*subtree.Change) error {
 		changes = append(changes, batch...)
-		for _, change := range batch {
-			change.AddTo(&ops)
-		}
 		return nil
 	})
-	if err := cmp.Or(err, im.Incomplete()); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	encoded, err := json.Marshal(changes)
@@ -76,20 +91,11 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ an
 	sum := sha256.Sum256(encoded)
 	digest := hex.EncodeToString(sum[:])
 	if !query.Has("apply") {
-		return map[string]any{"changes": changes, "digest": digest, "warnings": im.Warnings()}, nil
+		return map[string]any{"changes": changes, "digest": digest, "warnings": append(warnings, im.Warnings()...)}, nil
 	}
 	if query.Get("apply") != digest {
 		return nil, errStale
 	}
 	im.DryRun = false
-	if _, err = c.Multi(ctx, &ops); err != nil {
-		return nil, err
-	}
-	return nil, raiseCounters(ctx, &im)
-}
-
-func raiseCounters(ctx context.Context, im *subtree.Import) error {
-	var raiseErr error
-	err := im.Counters.Raise(ctx, im.Client, func(err error) { raiseErr = fmt.Errorf("the nodes were imported, but %w", err) })
-	return cmp.Or(err, raiseErr)
+	return nil, plan.Apply(ctx, func(*subtree.Change) {})
 }

@@ -80,10 +80,13 @@ func BenchmarkBesideRelease(b *testing.B) {
 	const turns = 3
 	s := startServer(b, false)
 	fill(b, s.cluster.Connect(b), "/app", 100_000, 100)
-	export := filepath.Join(b.TempDir(), "export.json")
-	processes.Must(b, "sh", "-c", `"$0" export "$1" >"$2"`, processes.Binary, s.Client+"/app", export)
-	words := strings.NewReplacer("SERVER", s.Client, "FILE", export)
 	programs := []string{releases.Program(b, releases.Last(b)), processes.Binary}
+	words := map[string]*strings.Replacer{}
+	for _, program := range programs { // each imports its own export
+		export := filepath.Join(b.TempDir(), "export.json")
+		processes.Must(b, "sh", "-c", `"$0" export "$1" >"$2"`, program, s.Client+"/app", export)
+		words[program] = strings.NewReplacer("SERVER", s.Client, "FILE", export)
+	}
 	const makeCopy, deleteCopy = "import FILE SERVER/copy", "cli SERVER deleteall /copy"
 	for _, command := range []struct{ name, before, line, after string }{
 		{name: "ls", line: "cli SERVER ls -R /app"},
@@ -105,7 +108,7 @@ func BenchmarkBesideRelease(b *testing.B) {
 				if line == "" {
 					return cost{}
 				}
-				return measure(b, program, strings.Fields(words.Replace(line))...)
+				return measure(b, program, strings.Fields(words[program].Replace(line))...)
 			}
 			var costs [2][]cost
 			for range turns {
@@ -115,7 +118,9 @@ func BenchmarkBesideRelease(b *testing.B) {
 					run(processes.Binary, command.after)
 				}
 			}
-			require.Equal(b, costs[0][0].output, costs[1][0].output, "standard output")
+			if command.name != "export" { // the release does not write the first and the last line
+				require.Equal(b, costs[0][0].output, costs[1][0].output, "standard output")
+			}
 			for i, name := range []string{"release", "source"} {
 				slices.SortFunc(costs[i], func(x, y cost) int { return cmp.Compare(x.seconds, y.seconds) })
 				b.ReportMetric(costs[i][turns/2].seconds, "s-"+name)

@@ -34,6 +34,7 @@ var uses = []use{
 	{name: "diff", run: compareWithCopy},
 	{name: "import", run: importCopy, writesInSteps: true},
 	{name: "import of a secret into an open znode", run: importOverOpenZnodes},
+	{name: "import of a whole file", run: applyFile, writesInSteps: true},
 	{name: "cp", run: copyAll, writesInSteps: true},
 	{name: "cp of the readable part", run: copyReadable, writesInSteps: true},
 	{name: "mv", run: moveData},

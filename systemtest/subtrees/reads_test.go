@@ -172,7 +172,9 @@ func exportAll(t *trial) {
 	o := t.run("", "export", t.at("/app"))
 	t.wantSecretNamed(o)
 	var nodes []subtree.Node
-	for line := range strings.Lines(o.stdout) {
+	lines, isComplete := strings.CutSuffix(strings.TrimPrefix(o.stdout, subtree.FirstLine+"\n"), subtree.LastLine+"\n")
+	assert.Equal(t, !t.anonymous, isComplete)
+	for line := range strings.Lines(lines) {
 		nodes = append(nodes, subtree.Node{})
 		require.NoError(t, json.Unmarshal([]byte(line), &nodes[len(nodes)-1]))
 	}
@@ -191,17 +193,19 @@ func compareWithCopy(t *trial) {
 		require.NoError(t, err)
 	}
 	o := t.run("", "diff", t.at("/app"), t.at("/copy"))
-	assert.Equal(t, 1, o.status)
 	var different []string
 	for line := range strings.Lines(o.stdout) {
 		path, _, _ := strings.Cut(line, ":")
 		different = append(different, path)
 	}
 	assert.ElementsMatch(t, []string{"/locks", "/zookeeper/config", "/data/token"}, different)
-	if t.anonymous {
-		t.wantSecretNamed(o)
-		assert.Regexp(t, hiddenPublic, o.stderr)
+	if !t.anonymous {
+		assert.Equal(t, 1, o.status)
+		return
 	}
+	assert.Equal(t, 2, o.status)
+	assert.Contains(t, o.stderr, "1 node (/data/secret)")
+	assert.Regexp(t, hiddenPublic, o.stderr)
 }
 
 func nestQuotas(t *trial) {

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -41,15 +42,39 @@ func importOverOpenZnodes(t *trial) {
 	t.asOwner("", "cli", t.server.Client, "setAcl", t.root+"/copy/data/secret", "auth::cdrwa") // as advised
 	o = t.run(export, "import", "--replace", t.at("/copy"))
 	t.wantSecretNamed(o)
+	if t.anonymous {
+		assert.Equal(t, before.paths(""), t.look("/copy").paths(""))
+		return
+	}
 	assert.Contains(t, o.stderr, "the ACL of 1 node (/data/public) differs")
 	want := t.readable().exported().without("/data/public")
 	got := t.look("/copy").exported()
 	assert.Equal(t, znode{Data: []byte("for all to read"), ACL: "world:anyone:cdrwa"}, got["/data/public"])
-	if t.anonymous {
-		assert.Empty(t, got["/data/secret"].Data)
-		got = got.without("/data/secret")
-	}
 	assert.Equal(t, want, got.without("/data/public"))
+}
+
+// applyFile plans and applies a file to a copy that has drifted, and to which locks were added.
+func applyFile(t *trial) {
+	file := filepath.Join(t.TempDir(), "app.json")
+	require.NoError(t, os.WriteFile(file, []byte(t.exportAsOwner()), 0o600))
+	t.asOwner("", "import", file, t.server.Client+t.root+"/copy")
+	t.asOwner("set /data/token other\ndelete /data/binary\ncreate -p /extra/child\n", "cli", t.server.Client+t.root+"/copy")
+	takeLocks(t, t.owner, t.root+"/copy/locks", 2*time.Millisecond)
+	drifted := t.look("/copy")
+
+	plan := t.run("", "diff", t.at("/copy"), file)
+	assert.Contains(t, plan.stdout, "-other\n+token\n")
+	o := t.run("", "import", "--replace", "--prune", "--atomic", file, t.at("/copy"))
+	t.wantSecretNamed(o)
+	if t.anonymous {
+		assert.Equal(t, 2, plan.status)
+		assert.Equal(t, drifted, t.look("/copy"))
+		return
+	}
+	assert.Equal(t, 1, plan.status)
+	assert.Equal(t, "change /data/token\ndelete /extra/child\ndelete /extra\n", o.stdout)
+	assert.Equal(t, t.before.exported(), t.look("/copy").exported())
+	assert.Zero(t, t.run("", "diff", t.at("/copy"), file).status)
 }
 
 // wantWarningsOfACopy checks what cp and mv say about kinds and quotas.

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/longtests"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -257,7 +258,7 @@ func exportAndImport(page *visit, session *client.Client) {
 	var exported []byte
 	processes.Eventually(page, "the file is complete", func() bool {
 		exported, _ = os.ReadFile(filepath.Join(downloads, "staging.json"))
-		return strings.Count(string(exported), "\n") == 3
+		return strings.HasSuffix(string(exported), subtree.LastLine+"\n")
 	})
 
 	page.open("#/tree/production")

@@ -23,16 +23,18 @@ export function subtreeButtons(card, path, reload) {
   return [save, load, file]
 }
 
-// The file is the same as that of 'zabkeeper export': a node per line.
+// The file is the same as that of 'zabkeeper export': a node per line, and a last line only if nothing is missing.
 async function exportFile(path) {
-  const { nodes, denied, warning, digests, ephemerals } = await api('GET', 'subtree', { path })
+  const { first_line: first, nodes, last_line: last, denied, digests, ephemerals } = await api('GET', 'subtree', { path })
   const problems = []
   if (denied.length) problems.push(`Not exported, because you may not read them: ${firstOf(denied)}`)
-  for (const text of [digests, ephemerals, warning]) {
+  for (const text of [digests, ephemerals]) {
     if (text) problems.push(`Warning: ${text}`)
   }
+  if (!last) problems.push('The file is incomplete, so an import will refuse it')
   trouble(problems.join('. '))
-  const url = URL.createObjectURL(new Blob(nodes.map(n => JSON.stringify(n) + '\n')))
+  const saved = [first, ...nodes.map(n => JSON.stringify(n)), last].filter(Boolean)
+  const url = URL.createObjectURL(new Blob(saved.map(line => line + '\n')))
   el('a', { href: url, download: (path.split('/').pop() || 'tree') + '.json' }).click()
   setTimeout(() => URL.revokeObjectURL(url), 60_000) // a busy browser takes a while to begin
 }

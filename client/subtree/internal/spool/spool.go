@@ -1,9 +1,9 @@
-// Package spool lets a program read a stream more than once.
+// Package spool keeps a stream that may be too long for memory, so that a program can read it later.
 //
 // Contract. A Spool keeps little in memory, and the rest in a temporary file that only its user can
 // read, and that has no name on systems that allow this. If no such file can be created, as in a
 // read-only container, it keeps everything in memory. If the disk fills up, the rest stays in
-// memory. If that runs short too, the stream ends with ErrNoSpace.
+// memory. If that runs short too, Write fails with ErrNoSpace.
 package spool
 
 import (
@@ -26,14 +26,11 @@ const (
 	assumedMemoryBytes = 8 << 30 // if the system does not tell
 )
 
-// ErrNoSpace ends a stream that cannot be kept.
+// ErrNoSpace means that a stream cannot be kept.
 var ErrNoSpace = errors.New("the input fits neither into a temporary file nor into memory; set TMPDIR to a folder with more space")
 
-// Spool is a reader that keeps what it has read. Create it with New, and close it.
+// Spool keeps what is written to it. Create it with New, and close it.
 type Spool struct {
-	source io.Reader
-	err    error // the error that has ended the source
-
 	memory    bytes.Buffer
 	triedFile bool
 	file      *os.File // holds what did not fit into the buffer above; nil if there is no file
@@ -42,23 +39,17 @@ type Spool struct {
 	available int64    // how many more bytes may go into 'overflow'
 }
 
-// New returns a Spool that reads source.
-func New(source io.Reader) *Spool {
-	return &Spool{source: source, available: cmp.Or(resources.Memory().Bytes, assumedMemoryBytes) / memoryShare}
+// New returns an empty Spool.
+func New() *Spool {
+	return &Spool{available: cmp.Or(resources.Memory().Bytes, assumedMemoryBytes) / memoryShare}
 }
 
-// Read reads from the source, and keeps what it has read. After an error it always returns the same error, so that each
-// pass over the stream ends like the first.
-func (s *Spool) Read(p []byte) (n int, _ error) {
-	if s.err != nil {
-		return 0, s.err
+func (s *Spool) Write(p []byte) (int, error) {
+	s.keep(p)
+	if s.available < 0 {
+		return len(p), ErrNoSpace
 	}
-	n, s.err = s.source.Read(p)
-	s.keep(p[:n])
-	if s.err == nil && s.available < 0 {
-		s.err = ErrNoSpace
-	}
-	return n, s.err
+	return len(p), nil
 }
 
 func (s *Spool) keep(p []byte) {
@@ -86,12 +77,8 @@ func (s *Spool) keep(p []byte) {
 	}
 }
 
-// Err returns what has ended the stream; nil before its end.
-func (s *Spool) Err() error { return s.err }
-
-// Again returns the whole stream from its start, including what has not been read yet. Earlier
-// readers must not be used afterwards.
-func (s *Spool) Again() io.Reader {
+// Reader returns a new reader of all that has been written.
+func (s *Spool) Reader() io.Reader {
 	parts := []io.Reader{bytes.NewReader(s.memory.Bytes())}
 	if s.file != nil {
 		parts = append(parts, io.NewSectionReader(s.file, 0, s.fileBytes))
@@ -99,7 +86,7 @@ func (s *Spool) Again() io.Reader {
 	for _, chunk := range s.overflow {
 		parts = append(parts, bytes.NewReader(chunk))
 	}
-	return io.MultiReader(append(parts, s)...)
+	return io.MultiReader(parts...)
 }
 
 // Close removes the temporary file.

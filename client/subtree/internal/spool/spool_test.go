@@ -2,36 +2,53 @@ package spool
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
-	"testing/iotest"
 
 	"github.com/stretchr/testify/require"
 )
 
-func TestSecondReadingEqualsTheStream(t *testing.T) {
+func randomStream() []byte {
 	stream := make([]byte, 3*memoryBytesMax)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(stream)
-	broken := errors.New("broken")
+	return stream
+}
+
+func write(s *Spool, stream []byte) error {
+	for chunk := range slices.Chunk(stream, 10_000) {
+		if _, err := s.Write(chunk); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func requireStream(t *testing.T, s *Spool, stream []byte) {
+	t.Helper()
+	for range 2 {
+		again, err := io.ReadAll(s.Reader())
+		require.NoError(t, err)
+		require.True(t, bytes.Equal(stream, again), "%d bytes", len(stream))
+	}
+}
+
+func TestEachReadingEqualsTheStream(t *testing.T) {
+	stream := randomStream()
 	temporary := t.TempDir()
 	for _, folder := range []string{temporary, filepath.Join(temporary, "missing")} {
 		t.Setenv("TMPDIR", folder)
-		for _, first := range []int64{0, 10, 2 * memoryBytesMax, 4 * memoryBytesMax} {
-			s := New(io.MultiReader(bytes.NewReader(stream), iotest.ErrReader(broken)))
-			_, _ = io.CopyN(io.Discard, s, first)
+		for _, length := range []int{0, 10, len(stream)} {
+			s := New()
+			require.NoError(t, write(s, stream[:length]))
 			if folder == temporary {
 				require.LessOrEqual(t, s.memory.Len(), memoryBytesMax)
 				require.Empty(t, s.overflow)
 			}
-			for range 2 {
-				again, err := io.ReadAll(s.Again())
-				require.ErrorIs(t, err, broken)
-				require.True(t, bytes.Equal(stream, again), "after %d bytes", first)
-			}
+			requireStream(t, s, stream[:length])
 			s.Close()
 		}
 	}
@@ -41,12 +58,10 @@ func TestSecondReadingEqualsTheStream(t *testing.T) {
 }
 
 func TestFullDiskDoesNotEndTheStream(t *testing.T) {
-	stream := make([]byte, 3*memoryBytesMax)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(stream)
-	s := New(bytes.NewReader(stream))
+	stream := randomStream()
+	s := New()
 	defer s.Close()
-	_, err := io.CopyN(io.Discard, s, 2*memoryBytesMax)
-	require.NoError(t, err)
+	require.NoError(t, write(s, stream[:2*memoryBytesMax]))
 
 	// A read-only copy of the file refuses further writes, as a full disk does.
 	kept, err := io.ReadAll(io.NewSectionReader(s.file, 0, s.fileBytes))
@@ -57,23 +72,19 @@ func TestFullDiskDoesNotEndTheStream(t *testing.T) {
 	s.file, err = os.Open(name)
 	require.NoError(t, err)
 
-	for range 2 {
-		again, err := io.ReadAll(s.Again())
-		require.NoError(t, err)
-		require.True(t, bytes.Equal(stream, again))
-	}
+	require.NoError(t, write(s, stream[2*memoryBytesMax:]))
+	requireStream(t, s, stream)
 }
 
 func TestOnlyMemoryHasALimit(t *testing.T) {
-	read := func(folder string) error {
+	fill := func(folder string) error {
 		t.Setenv("TMPDIR", folder)
-		s := New(bytes.NewReader(make([]byte, 4*memoryBytesMax)))
+		s := New()
 		defer s.Close()
 		s.available = memoryBytesMax
-		_, _ = io.Copy(io.Discard, s)
-		return s.Err()
+		return write(s, make([]byte, 4*memoryBytesMax))
 	}
 	temporary := t.TempDir()
-	require.ErrorIs(t, read(temporary), io.EOF)
-	require.ErrorIs(t, read(filepath.Join(temporary, "missing")), ErrNoSpace)
+	require.NoError(t, fill(temporary))
+	require.ErrorIs(t, fill(filepath.Join(temporary, "missing")), ErrNoSpace)
 }

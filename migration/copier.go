@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration/files"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
@@ -36,6 +37,7 @@ type Copier struct {
 	step     wire.MirrorStep // what the entries in batch are: sessions, znodes or transactions
 	batch    []byte          // encoded entries that were not sent yet
 	lostACLs zookeeper.LostACLs
+	source   lineage.History // of the data, if it comes from a backup
 	// One batch can be in flight while the next one is collected.
 	spare    []byte
 	inFlight chan error
@@ -362,6 +364,7 @@ func (c *Copier) TakeOver(zxid int64) error {
 		// The cluster has taken over. This also covers an earlier attempt whose reply was lost.
 		case res.Phase == wire.MirrorNone:
 			c.nodes.Store(res.Nodes) // transactions have changed the number
+			c.recordSource()
 			return nil
 		case res.Zxid != zxid || time.Since(began) > takeOverTime:
 			return fmt.Errorf("the copy ends at transaction 0x%x, but the original at 0x%x: %w",

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -14,6 +15,8 @@ import (
 type Restoration struct {
 	Zxid int64     // the last transaction of the state
 	At   time.Time // the time of the state; zero if it is not known
+	// Source is the history of the state's znodes, which the cluster keeps in its list of epochs.
+	Source lineage.History
 	// Fill passes the state's sessions and znodes to a Receiver. It must not call Copied.
 	Fill func(zookeeper.Receiver) error
 	// Above is a zxid that a client is known to have seen, or 0.
@@ -41,6 +44,7 @@ func (c *Copier) Restore(r *Restoration) error {
 	if err != nil {
 		return err
 	}
+	c.source = r.Source
 	leaseMs, err := c.begin()
 	if err != nil {
 		return err
@@ -93,7 +97,6 @@ func (r *Restoration) report(text string) {
 // numbers. About 31,000 epochs are skipped for a state that is a day old, and 560,000 for one that is a year old.
 func (r *Restoration) zxidFloor(now time.Time) (zxid.Zxid, error) {
 	const (
-		skippedMin = 1000
 		ageMax     = 10 * 365 * 24 * time.Hour // an older state comes from a wrong clock
 		epochsLeft = 1 << 20
 	)
@@ -102,8 +105,8 @@ func (r *Restoration) zxidFloor(now time.Time) (zxid.Zxid, error) {
 		age = min(max(now.Sub(r.At), 0), ageMax)
 	}
 	seen := zxid.Zxid(max(r.Zxid, r.Above))
-	epoch := uint64(seen.Epoch()) + skippedMin + uint64(100*math.Sqrt(age.Seconds()))
-	epoch = max(epoch, uint64(r.LastEpoch)+skippedMin)
+	epoch := uint64(seen.Epoch()) + lineage.RestoredEpochs + uint64(100*math.Sqrt(age.Seconds()))
+	epoch = max(epoch, uint64(r.LastEpoch)+lineage.RestoredEpochs)
 	if epoch > uint64(zxid.EpochMax-epochsLeft) {
 		return 0, fmt.Errorf("too few epochs are left above zxid %s", max(seen, zxid.New(r.LastEpoch, 0)))
 	}

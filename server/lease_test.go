@@ -17,7 +17,7 @@ func TestLease(t *testing.T) {
 	invitations := func() int {
 		names, err := session.Children(t.Context(), "/zookeeper/config")
 		require.NoError(t, err)
-		return len(names)
+		return len(names) - 1 // without the list of epochs
 	}
 	granted, err := Flags{}.startLease(t.Context(), c)
 	if n := invitations(); err != nil || granted.token == "" || n != 1 { // and no reserved number

@@ -342,6 +342,10 @@ func (t *Tree) appendDescendants(path []byte, q *query, dst []byte) ([]byte, wir
 	if len(path) > 0 {
 		count--
 	}
+	// People compare the number for the whole tree with ZooKeeper's after a move, so it leaves out our own znode.
+	if n == t.root && t.nodes.find(PathEpochs) != nil {
+		count--
+	}
 	return wire.AppendInt(dst, int32(count)), wire.OK
 }
 

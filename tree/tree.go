@@ -22,6 +22,9 @@ const (
 // They are below /zookeeper/config, where only the super user can create nodes.
 const PathInvitations = pathConfig + "/invitation-"
 
+// PathEpochs is the znode with the ids of the cluster's epochs.
+const PathEpochs = pathConfig + "/epochs"
+
 // Tree is the replicated state of one server. See the package comment for its locking rules.
 type Tree struct {
 	nodes        *pathIndex

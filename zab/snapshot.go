@@ -55,7 +55,7 @@ func (c *Core) SnapshotSent(id LinkID, z zxid.Zxid) {
 // A snapshot that lacks committed records is refused. A caller that has found this out by itself, and has not stored the
 // snapshot, reports it without a Config.
 func (c *Core) SnapshotReceived(id LinkID, s Snapshot) bool {
-	if l := c.link(id); l != nil && c.epoch != 0 && c.lacksCommitted(s.Spans) {
+	if l := c.link(id); l != nil && c.epoch != 0 && (s.Config == nil || c.lacksCommitted(s.Spans)) {
 		c.refuseSnapshot(l, &s)
 		return false
 	}

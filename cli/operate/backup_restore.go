@@ -295,6 +295,7 @@ func (r *restorer) restoration(state backup.Loaded, copier *migration.Copier) *m
 	restoration := &migration.Restoration{
 		Zxid:      int64(state.Zxid),
 		At:        state.At,
+		Source:    state.TreeHistory(),
 		Above:     max(r.above, int64(state.Highest)),
 		LastEpoch: r.lastEpoch,
 		Wait:      r.wait,

@@ -126,8 +126,11 @@ func (model *diskModel) receive(n int) (*replica.State, error) {
 		return nil, err
 	}
 	model.records = donor.records // from here on, a restart may find the snapshot
-	state, _, err := model.disk.FinishReceiving(r)
-	return state, err
+	state, _, err := model.disk.ReadReceived(r)
+	if err != nil {
+		return nil, errors.Join(err, r.Abort())
+	}
+	return state, model.disk.KeepReceived(r)
 }
 
 // install receives such a snapshot, and lets it replace the log.

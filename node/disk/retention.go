@@ -106,20 +106,23 @@ func (d *Disk) currentSnapshot() zxid.Zxid {
 	return d.newest
 }
 
-// keepReceived verifies a received snapshot, and gives it its final name.
-func (d *Disk) keepReceived(r *snapshot.Receiver) (snapshot.Info, error) {
+// KeepReceived verifies a received snapshot, and adds it to this server's snapshots.
+func (d *Disk) KeepReceived(r *snapshot.Receiver) error {
+	if err := d.checkPlace(); err != nil {
+		return errors.Join(err, r.Abort())
+	}
 	d.retention.Lock()
 	defer d.retention.Unlock()
 	info, err := r.Install()
 	if err != nil {
-		return info, err
+		return err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if info.Zxid > d.newest && !slices.Contains(d.uninstalled, info.Zxid) {
 		d.uninstalled = append(d.uninstalled, info.Zxid)
 	}
-	return info, nil
+	return nil
 }
 
 // removeUninstalled removes the snapshots that were received but not installed before an orderly stop. The next start

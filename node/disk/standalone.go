@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/datadir"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -99,7 +100,7 @@ func writtenNodes(state *replica.State, rec *zab.Recovered) int {
 	// The log of a server that was killed may not say that its last transactions are committed, but the only voter has
 	// committed them.
 	for _, r := range rec.Tail {
-		if r.Kind != record.Transaction {
+		if r.Kind != record.Transaction || lineage.IDIn(r) != 0 {
 			continue
 		}
 		switch tree.TransactionOp(r.Body()) {
@@ -111,8 +112,8 @@ func writtenNodes(state *replica.State, rec *zab.Recovered) int {
 	return n
 }
 
-// ClientNodes returns how many znodes clients have created. It does not count the znodes of an empty tree, or the
-// invitations for joining servers.
+// ClientNodes returns how many znodes clients have created. It does not count the znodes of an empty tree, the
+// invitations for joining servers, or the list of epochs.
 func ClientNodes(t *tree.Tree) int {
 	system := tree.New().NodeCount()
 	for range t.WithPrefix("/zookeeper/config/") {

@@ -14,6 +14,9 @@ func syncingMachine(t *testing.T, records int) *machine {
 	t.Helper()
 	m := bootMachine(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
 	m.run(2 * time.Second)
+	m.create(1) // the first write brings the epoch's id along
+	m.run(3 * TickEvery)
+	m.replies = 0
 	m.create(records)
 	m.e.Step()
 	return m

@@ -4,7 +4,8 @@ import (
 	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
-	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 )
 
@@ -14,25 +15,14 @@ type divergence struct {
 	reminder reminder               // only the event loop uses it
 }
 
-// refuseIfDiverged discards a received snapshot that lacks writes which this server has applied, and reports whether it has.
-// The core would refuse it too, but only once it is among this server's snapshots. From then on, the directory would have
-// the files of two histories, which neither a start nor 'backup verify' accepts.
-func (s *snapshotSink) refuseIfDiverged() bool {
-	header, err := s.receiver.Header()
-	if err != nil {
-		return false // the verification of the whole file reports it
-	}
-	s.e.state.RLock()
-	lacks := record.Lacks(header.Spans, s.e.state.Current().Spans)
-	s.e.state.RUnlock()
-	if !lacks {
-		return false
-	}
-	s.Abort()
-	s.e.Post(func() {
-		s.e.replica.Core().SnapshotReceived(s.id, zab.Snapshot{Zxid: header.Zxid, Spans: header.Spans})
-	})
-	return true
+// lacksApplied reports whether a received state lacks writes that this server has applied. The core
+// compares only epoch vectors. It would also refuse a snapshot too late: once that is stored, the
+// directory has the files of two histories, which neither a start nor 'backup verify' accepts.
+func (e *Engine) lacksApplied(received *replica.State) bool {
+	e.state.RLock()
+	defer e.state.RUnlock()
+	own := e.state.Current()
+	return record.Lacks(received.Spans, own.Spans) || received.History().Contains(own.History().LastIdentified()) == lineage.No
 }
 
 // noteDivergence publishes the core's evidence, and logs it once a minute.

@@ -8,8 +8,10 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -17,6 +19,26 @@ import (
 
 // Rule committed-records-stay: the snapshot leaves no file, so the directory is still readable, even after a crash.
 func TestSnapshotWithoutCommittedWritesIsNotStored(t *testing.T) {
+	t.Run("it leaves the epoch earlier", func(t *testing.T) {
+		checkSnapshotIsRefused(t, func(applied zxid.Zxid) *replica.State {
+			return &replica.State{Tree: tree.New(), Spans: record.ExtendSpans(nil, applied-2)}
+		})
+	})
+	t.Run("it has used the epoch again", func(t *testing.T) {
+		checkSnapshotIsRefused(t, func(applied zxid.Zxid) *replica.State {
+			other := &replica.State{Tree: tree.New(), Spans: record.ExtendSpans(nil, applied+50)}
+			other.Tree.Apply(zxid.New(applied.Epoch(), 1), &tree.Transaction{
+				Op:         tree.OpMulti,
+				Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
+				Body:       lineage.Identify(other.Tree, applied.Epoch(), 7),
+			}, nil, nil, &tree.Result{})
+			return other
+		})
+	})
+}
+
+// checkSnapshotIsRefused sends the state that the function 'begin' returns, continued by one more epoch.
+func checkSnapshotIsRefused(t *testing.T, begin func(applied zxid.Zxid) *replica.State) {
 	fsys := vfs.NewMemory()
 	m := bootMachine(t, fsys, nil, tableRow(1))
 	m.run(2 * time.Second)
@@ -25,9 +47,9 @@ func TestSnapshotWithoutCommittedWritesIsNotStored(t *testing.T) {
 	own := m.state.Current()
 	applied := own.Zxid
 
-	other := replica.NewState()
+	other := begin(applied)
 	other.Zxid = zxid.New(applied.Epoch()+1, 40)
-	other.Spans = record.ExtendSpans(record.ExtendSpans(nil, applied-2), other.Zxid)
+	other.Spans = record.ExtendSpans(other.Spans, other.Zxid)
 	other.Config, other.ConfigZxid = own.Config, own.ConfigZxid
 	require.NoError(t, fsys.MkdirAll("/other"))
 	info, err := disk.WriteState(fsys, "/other", other)

@@ -34,14 +34,21 @@ func (s *snapshotSink) Write(p []byte) (int, error) {
 	return n, s.e.receiveFailed(err)
 }
 
-// Finish verifies the file and adds it to this server's snapshots. The state in memory is replaced once the
-// log has been emptied.
+// Finish verifies the file and adds it to this server's snapshots, unless it lacks this server's writes. The
+// state in memory is replaced once the log has been emptied.
 func (s *snapshotSink) Finish() error {
-	if s.refuseIfDiverged() {
+	arrived, received, err := s.e.disk.ReadReceived(s.receiver)
+	if err != nil {
+		s.Abort()
+		return s.e.receiveFailed(err)
+	}
+	if s.e.lacksApplied(arrived) {
+		s.Abort()
+		refused := zab.Snapshot{Zxid: received.Zxid, Spans: received.Spans}
+		s.e.Post(func() { s.e.replica.Core().SnapshotReceived(s.id, refused) })
 		return nil
 	}
-	arrived, received, err := s.e.disk.FinishReceiving(s.receiver)
-	if err != nil {
+	if err := s.e.disk.KeepReceived(s.receiver); err != nil {
 		return s.e.receiveFailed(err)
 	}
 	s.e.Post(func() {

@@ -17,6 +17,7 @@ type ordering struct {
 	waiting          []byte    // framed transactions in order of arrival
 	newest           zxid.Zxid // the last record of the newest batch
 	inFlight         zxid.Zxid // the same zxid while transactions must wait for that batch; otherwise 0
+	identified       zxid.Zxid // the record with the id of the latest epoch that has one; see identifyEpoch
 	screening        screening
 	newestAtLastTick zxid.Zxid // the last record of the newest batch, as of the last tick
 	followersAreFar  bool      // a batch has been in flight for a whole tick without being committed
@@ -49,7 +50,8 @@ func (o *ordering) mayOrder(c *zab.Core) bool {
 	if o.followersAreFar && o.inFlight <= c.Durable() {
 		return true // it is on this server's disk, and the followers are far away
 	}
-	return c.Last()-c.Committed() <= unbatchedInFlight || len(o.waiting) >= waitingBytesMax
+	// The id of the epoch does not count, so that no client waits for it.
+	return c.Last()-max(c.Committed(), o.identified) <= unbatchedInFlight || len(o.waiting) >= waitingBytesMax
 }
 
 // propose orders a transaction now or later. If the server can no longer order it, the transaction is dropped,
@@ -84,6 +86,9 @@ func asSuperUser(op tree.Op, body []byte) []byte {
 
 // proposeNow proposes a transaction, or returns false if it must wait.
 func (r *Replica) proposeNow(txn []byte) (done bool) {
+	if !r.identifyEpoch() {
+		return false
+	}
 	if tree.TransactionOp(txn) == tree.OpReconfig {
 		txn = r.reconfigure(txn)
 		if txn == nil || !r.core.CanPropose() {

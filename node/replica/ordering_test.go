@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -121,7 +122,7 @@ func createTransaction(origin zxid.ServerID, path string) []byte {
 func paths(records []record.Record) string {
 	var list []string
 	for _, r := range records {
-		if r.Kind == record.Transaction {
+		if r.Kind == record.Transaction && lineage.IDIn(r) == 0 {
 			list = append(list, pathOf(r.Body()))
 		}
 	}
@@ -215,7 +216,7 @@ func TestDistantFollowers(t *testing.T) {
 	cluster.drop = func(m *zab.Message) bool { return m.Kind == zab.Acknowledge }
 	core := cluster.replicas[leader].Core()
 	at := core.Last()
-	for i, want := range []zxid.Zxid{at + 1, at + 2, at + 2, at + 2} {
+	for i, want := range []zxid.Zxid{at + 2, at + 3, at + 3, at + 3} { // the epoch's id comes first, and delays none
 		cluster.replicas[leader].Submit(txn)
 		cluster.settle()
 		if core.Last() != want || core.Committed() != at {
@@ -223,8 +224,8 @@ func TestDistantFollowers(t *testing.T) {
 		}
 	}
 	cluster.tick()
-	if core.Last() != at+4 || core.Committed() != at {
-		t.Fatalf("after a tick %v is ordered and %v committed, want %v and %v", core.Last(), core.Committed(), at+4, at)
+	if core.Last() != at+5 || core.Committed() != at {
+		t.Fatalf("after a tick %v is ordered and %v committed, want %v and %v", core.Last(), core.Committed(), at+5, at)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // Servers 2 and 3 attach one session, and the request of server 3 reaches the leader second.
 func TestStaleAttachIsRefused(t *testing.T) {
-	created, attached := zxid.New(1, 1), zxid.New(1, 2)
+	created, attached := zxid.New(1, 2), zxid.New(1, 3)
 	for _, test := range []struct {
 		name     string
 		inFlight bool      // the first attach is not applied yet

@@ -94,6 +94,9 @@ func planDeletion(ctx context.Context, c *client.Client, root string) (*deletion
 	if root == "/" {
 		return nil, fmt.Errorf("%w: the root cannot be deleted", errRequest)
 	}
+	if root == "/zookeeper" {
+		return nil, fmt.Errorf("%w: /zookeeper belongs to the servers, and cannot be deleted", errRequest)
+	}
 	_, stat, err := c.Get(ctx, root)
 	if err != nil {
 		return nil, err

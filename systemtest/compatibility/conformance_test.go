@@ -68,7 +68,11 @@ func checkEmptyServer(t *testing.T, s *Server) {
 		equal(t, "root", u.stat("/"), wire.Stat{Cversion: -1, NumChildren: 1})
 		equal(t, "/zookeeper", u.stat("/zookeeper"), wire.Stat{Cversion: -2, NumChildren: 2})
 		equal(t, "/zookeeper/quota", u.stat("/zookeeper/quota"), wire.Stat{})
-		equal(t, "/zookeeper/config", u.stat("/zookeeper/config"), wire.Stat{Aversion: -1})
+		config, want := u.stat("/zookeeper/config"), wire.Stat{Aversion: -1}
+		if slices.Equal(u.children("/zookeeper/config"), []string{"epochs"}) { // only zabkeeper has that znode
+			want.NumChildren, want.Cversion, want.Pzxid = 1, config.Cversion, config.Pzxid
+		}
+		equal(t, "/zookeeper/config", config, want)
 		equal(t, "system nodes", u.children("/zookeeper"), []string{"config", "quota"})
 	})
 }

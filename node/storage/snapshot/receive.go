@@ -47,18 +47,26 @@ func (r *Receiver) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Header reads the header of what has been written, so that the caller can refuse a snapshot before Install.
-func (r *Receiver) Header() (Header, error) {
-	reader := Reader{blocks: blockReader{f: r.f, name: path.Base(r.temp)}}
-	err := reader.begin(Name(r.zxid))
-	return reader.header, err
+// Open reads the received file, so that the caller can refuse a snapshot before Install.
+func (r *Receiver) Open() (*Reader, error) {
+	if err := r.checkComplete(); err != nil {
+		return nil, err
+	}
+	return open(r.fs, r.temp, Name(r.zxid))
+}
+
+func (r *Receiver) checkComplete() error {
+	if r.off != r.size {
+		return fmt.Errorf("%w: %d of %d bytes received", ErrLength, r.off, r.size)
+	}
+	return nil
 }
 
 // Install verifies the file and durably adds it to this server's snapshots (rule install-all-or-nothing). If the file
 // is incomplete, cannot be synced or fails the verification, Install removes it.
 func (r *Receiver) Install() (Info, error) {
-	if r.off != r.size {
-		return Info{}, errors.Join(fmt.Errorf("%w: %d of %d bytes received", ErrLength, r.off, r.size), r.Abort())
+	if err := r.checkComplete(); err != nil {
+		return Info{}, errors.Join(err, r.Abort())
 	}
 	if err := r.f.Sync(); err != nil {
 		return Info{}, errors.Join(fmt.Errorf("receive snapshot: %w", err), r.Abort())

@@ -41,7 +41,6 @@ type lockFlags struct {
 	sessionTimeout time.Duration
 	grace          time.Duration
 	graceGiven     func() bool
-	curator        bool
 	acl            aclFlag
 
 	try       bool
@@ -66,7 +65,8 @@ func (f *lockFlags) add(cmd *cobra.Command) {
 	flags.DurationVar(&f.grace, "grace", 5*time.Second, "longest time between TERM and KILL when the command must end")
 	f.graceGiven = func() bool { return flags.Changed("grace") }
 	f.acl.addTo(cmd, "the nearest parent's, unless that is the root")
-	flags.BoolVar(&f.curator, "curator", false, "make Curator's locks and elections at PATH wait for this participant")
+	flags.Bool("curator", true, "make Curator's recipes wait, which is the default") // kept for scripts written for earlier versions
+	_ = flags.MarkHidden("curator")                                                  // the flag exists
 }
 
 func defaultName(pid int) string {
@@ -336,7 +336,7 @@ func (l *lockedCommand) acquireWith(ctx context.Context, c *client.Client) (*rec
 			l.notify("warning: %s cannot be run at present; check its name", l.args[0])
 		}
 	})
-	o := recipes.LockOptions{Identifier: l.flags.name, Curator: l.flags.curator,
+	o := recipes.LockOptions{Identifier: l.flags.name,
 		Waiting: func(ahead int) {
 			checkCommand()
 			l.notify("waiting for %s, %d ahead", l.path, ahead)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // positionInterval is how often a waiting contender counts the participants ahead of it, if LockOptions.Waiting is set.
@@ -19,10 +18,10 @@ const positionInterval = time.Second
 // sequential znodes, in one session.
 type contender struct {
 	*Lock
-	id             string // new for every attempt, so that the znode of an older attempt is not mistaken for this one's
-	name           string // the name of its znode; empty before the znode exists
-	outcomeUnknown bool   // the reply to a create was lost, so the contender may own a znode whose name it does not know
-	pathCreatedIn  string // the existing znode below which it has created the lock's path; "" if the path existed
+	id             string   // new for every attempt, so that the znode of an older attempt is not mistaken for this one's
+	names          []string // the names of its znodes, of which the first is its place in the queue; empty before they exist
+	outcomeUnknown bool     // the reply to a create was lost, so the contender may own a znode whose name it does not know
+	pathCreatedIn  string   // the existing znode below which it has created the lock's path; "" if the path existed
 
 	// Only for a lease of a semaphore:
 	head    string // the participant's znode in the semaphore's own queue, which must exist
@@ -36,7 +35,7 @@ func (q *contender) contend(ctx context.Context, wait func(*contender, context.C
 		err = wait(q, ctx)
 	}
 	if err == nil {
-		held, err = hold(ctx, q.c, child(q.path, q.name), q.leave)
+		held, err = hold(ctx, q.c, child(q.path, q.names[0]), q.leave)
 	}
 	if err != nil {
 		cleanUp(ctx, q.c, q.leave).awaitBriefly()
@@ -57,9 +56,9 @@ func (q *contender) enter(ctx context.Context) error {
 		request.names = append(request.names, q.id+infix)
 	}
 	for {
-		path, err := request.do(ctx, q.c)
+		names, err := request.do(ctx, q.c)
 		if err == nil {
-			q.name = wire.Base(path)
+			q.names = names
 			q.pathCreatedIn = request.pathCreatedIn
 			// Delete idle paths now. The method 'leave' does that too, but cannot once the session has ended.
 			deleteIdlePaths(ctx, q.c, q.pathCreatedIn)
@@ -69,11 +68,8 @@ func (q *contender) enter(ctx context.Context) error {
 		if !isConnectionError(err) {
 			return err
 		}
-		mine, err := q.ownNodes(ctx)
-		if len(mine) > 0 {
-			q.name = mine[0]
-		}
-		if err != nil || len(mine) > 0 {
+		q.names, err = q.ownNodes(ctx)
+		if err != nil || len(q.names) > 0 {
 			return err
 		}
 	}
@@ -97,21 +93,11 @@ func (q *contender) ownNodes(ctx context.Context) ([]string, error) {
 // leave deletes all znodes that the contender may have.
 func (q *contender) leave(ctx context.Context) error {
 	defer deleteIdlePaths(ctx, q.c, q.pathCreatedIn)
-	if q.name != "" {
-		if err := remove(ctx, q.c, child(q.path, q.name)); err != nil {
-			return err
-		}
-	}
-	if !q.outcomeUnknown && (q.name == "" || len(q.infixes) == 1) {
-		return nil
+	if err := removeAtOnce(ctx, q.c, q.path, q.names); err != nil || !q.outcomeUnknown {
+		return err
 	}
 	mine, err := q.ownNodes(ctx)
-	for _, name := range mine {
-		if err := remove(ctx, q.c, child(q.path, name)); err != nil {
-			return err
-		}
-	}
-	return err
+	return cmp.Or(removeAtOnce(ctx, q.c, q.path, mine), err)
 }
 
 // failIfBlocked returns ErrTaken if a participant ahead in the queue blocks the contender.
@@ -129,19 +115,27 @@ func (q *contender) blockers(ctx context.Context) ([]member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(names, q.name) {
+	// After a lost reply, ownNodes may have found only the znodes for Curator.
+	if !slices.Contains(names, q.names[0]) || isForCurator(q.names[0]) {
 		return nil, ErrLost // another client deleted it
 	}
-	_, number, _ := sequence(q.name)
-	queue := contendersOf(names, q.blockedBy...)
-	before, _ := slices.BinarySearchFunc(queue, number, func(m member, n int64) int { return cmp.Compare(m.number, n) })
+	_, own, _ := sequence(q.names[0])
+	// Drop the later ones before the queue is sorted, because a release waits for this.
+	earlier := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, number, _ := sequence(name)
+		return number >= own
+	})
+	ahead := contendersOf(earlier, q.blockedBy...)
 	// This contender is a semaphore's lease. Other leases do not block it, because the semaphore has already counted
 	// them and found one free.
 	if q.head != "" {
-		return slices.DeleteFunc(queue[:before], member.isLease), nil
+		return slices.DeleteFunc(ahead, member.isLease), nil
+	}
+	if err := refuseCuratorSemaphore(ctx, q.c, q.path, names); err != nil {
+		return nil, err
 	}
 	leases, err := plainLeases(ctx, q.c, q.path, names)
-	return append(leases, queue[:before]...), err
+	return append(leases, ahead...), err
 }
 
 // waitForTurn waits until nothing ahead blocks the contender. It only watches its nearest

@@ -23,8 +23,8 @@ type createRequest struct {
 	pathCreatedIn string // set by the method 'do': the existing znode below which it created parents, or ""
 }
 
-// do sends the create and returns the path of the first znode. It does not repeat a request whose outcome is unknown.
-func (r *createRequest) do(ctx context.Context, c *client.Client) (path string, err error) {
+// do sends the create and returns the names of the znodes. It does not repeat a request whose outcome is unknown.
+func (r *createRequest) do(ctx context.Context, c *client.Client) (created []string, err error) {
 	var missing []string // the outermost first
 	for {
 		ops := new(client.Ops)
@@ -51,9 +51,11 @@ func (r *createRequest) do(ctx context.Context, c *client.Client) (path string, 
 		}
 		var results []client.Result
 		if ops.Len() == 1 {
+			var path string
 			path, err = c.Create(ctx, child(r.dir, r.names[0]), []byte(r.data), client.CreateOptions{Mode: r.mode})
-		} else if results, err = c.Multi(ctx, ops); err == nil {
-			path = results[first].Path
+			results = []client.Result{{Path: path, Err: err}}
+		} else {
+			results, err = c.Multi(ctx, ops)
 		}
 		failed := slices.IndexFunc(results, func(r client.Result) bool { return errors.Is(err, r.Err) })
 		next := r.dir
@@ -65,15 +67,18 @@ func (r *createRequest) do(ctx context.Context, c *client.Client) (path string, 
 			if len(missing) > 0 {
 				r.pathCreatedIn = next
 			}
-			return path, nil
+			for _, result := range results[first:] {
+				created = append(created, wire.Base(result.Path))
+			}
+			return created, nil
 		case failed == 0 && r.guard != "":
-			return "", fmt.Errorf("%w: %w", ErrLost, err)
+			return nil, fmt.Errorf("%w: %w", ErrLost, err)
 		case errors.Is(err, client.ErrNodeExists) && failed >= 0 && failed < first: // another client has created a parent
 			missing = nil
 		case errors.Is(err, client.ErrNoNode) && next != "": // 'next' is "" if even the chroot's parent is missing
 			missing = slices.Insert(missing, 0, next)
 		default:
-			return "", err
+			return nil, err
 		}
 	}
 }

@@ -8,8 +8,9 @@ import (
 )
 
 // Election elects one of the participants as the leader. It is compatible with kazoo's
-// Election. The leader is the holder of a Lock, so Lock's guarantees apply. When the
-// leader resigns or its session ends, the next participant in the queue takes over.
+// Election, and with Curator's LeaderLatch and LeaderSelector. The leader is the holder
+// of a Lock, so Lock's guarantees apply. When the leader resigns or its session ends,
+// the next participant in the queue takes over.
 type Election struct{ lock *Lock }
 
 // NewElection returns the election at path.
@@ -62,7 +63,7 @@ func (e *Election) leader(ctx context.Context) (Leader, watch, error) {
 	c, path := e.lock.c, e.lock.path
 	for {
 		names, joined, err := childrenW(ctx, c, path)
-		queue := queueOf(names, allInfixes...)
+		queue := contendersOf(names, allInfixes...)
 		if err != nil || len(queue) == 0 {
 			return Leader{}, joined, err
 		}

@@ -61,7 +61,7 @@ func TestReleaseRemovesALateZnode(t *testing.T) {
 		require.NoError(w, err)
 		lost := false
 		w.server.Decide(func(r clienttest.Request) clienttest.Action {
-			if r.Op == wire.OpCreate2 && !lost {
+			if r.Op == wire.OpMulti && !lost {
 				lost = true
 				return clienttest.DropBefore
 			}

@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,4 +91,35 @@ func namesOf(members []member) []string {
 		names[i] = m.name
 	}
 	return names
+}
+
+// The children of the path of Curator's semaphores, and the infix of the leases.
+const (
+	curatorLeases     = "leases"
+	curatorLocks      = "locks"
+	infixCuratorLease = "lease-"
+)
+
+// refuseCuratorSemaphore returns an error if path, whose children have these names, is that of a
+// semaphore of Curator. Its participants would not wait for a lock.
+func refuseCuratorSemaphore(ctx context.Context, c *client.Client, path string, names []string) error {
+	if !slices.Contains(names, curatorLeases) {
+		return nil
+	}
+	if slices.Contains(names, curatorLocks) {
+		return curatorSemaphoreError(path)
+	}
+	// The folder "locks" is a container, which the servers remove while the leases are held.
+	leases, err := children(ctx, c, child(path, curatorLeases))
+	if len(queueOf(leases, infixCuratorLease)) > 0 {
+		return curatorSemaphoreError(path)
+	}
+	if errors.Is(err, client.ErrNoAuth) { // another user's znode, which only has that name
+		return nil
+	}
+	return err
+}
+
+func curatorSemaphoreError(path string) error {
+	return fmt.Errorf("%s is a semaphore of Curator, which counts its leases differently; use another path", path)
 }

@@ -18,17 +18,15 @@ type LockOptions struct {
 	// Waiting is called with the number of participants ahead in the queue, when the
 	// wait begins and whenever the number changes.
 	Waiting func(ahead int)
-	// Curator makes Curator's locks and elections wait for this participant, which then has
-	// further znodes with Curator's names. Lock matches InterProcessMutex, RWLock matches
-	// InterProcessReadWriteLock, and Election matches LeaderLatch and LeaderSelector.
-	// Semaphore has no match.
+	// Curator has no effect: locks and elections always exclude those of Curator.
 	Curator bool
 }
 
 // Lock is a fair mutual exclusion lock: participants acquire it in the order in which
 // their znodes were created. It waits for the holders of kazoo's, Curator's and
-// go-zookeeper's locks at the same path; see LockOptions.Curator for the other direction.
-// It also waits for the holders of a Semaphore at that path.
+// go-zookeeper's locks at the same path, and for those of a Semaphore. kazoo's and
+// go-zookeeper's Lock and Curator's InterProcessMutex wait for it, because a participant
+// has a znode with the name that each of them knows. It refuses the path of a semaphore of Curator.
 //
 // Guarantees: while a participant's znode exists and is first in the queue, no other
 // participant holds the lock. Release deletes the znode, and so does the end of the
@@ -49,9 +47,6 @@ func NewLock(c *client.Client, path string, o LockOptions) *Lock {
 }
 
 func newLock(c *client.Client, path string, o LockOptions, blockedBy []string, infixes ...string) *Lock {
-	if !o.Curator {
-		infixes = infixes[:1]
-	}
 	return &Lock{c, path, infixes, blockedBy, o}
 }
 
@@ -160,7 +155,8 @@ func (l *Lock) Contenders(ctx context.Context) ([]string, error) {
 
 // RWLock is a fair reader/writer lock: many readers or one writer can hold it. A writer
 // waits for everyone ahead in the queue, a reader only for the writers ahead. The two
-// sides are compatible with kazoo's ReadLock and WriteLock and give Lock's guarantees.
+// sides are compatible with kazoo's ReadLock and WriteLock and with Curator's
+// InterProcessReadWriteLock, and give Lock's guarantees.
 type RWLock struct{ read, write *Lock }
 
 // NewRWLock returns the lock at path.

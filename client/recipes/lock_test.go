@@ -1,6 +1,7 @@
 package recipes_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -96,8 +97,7 @@ func TestLockAfterALostAnswer(t *testing.T) {
 			lost, synced := 0, true
 			w.server.Decide(func(r clienttest.Request) clienttest.Action {
 				switch {
-				case strings.Contains(r.Path, "__lock__") && lost < 3 &&
-					(r.Op == wire.OpCreate2 || r.Op == wire.OpCreate):
+				case r.Op == wire.OpMulti && bytes.Contains(r.Body, []byte("lock-")) && lost < 3:
 					lost++
 					synced = false
 					return action
@@ -110,9 +110,10 @@ func TestLockAfterALostAnswer(t *testing.T) {
 			})
 			held, err := recipes.NewLock(c, "/lock", recipes.LockOptions{}).Acquire(w.timeout(time.Minute))
 			require.NoError(w, err)
-			if names := w.names(c, "/lock"); len(names) != 1 || !strings.HasSuffix(held.Path(), names[0]) {
-				t.Errorf("action %d: got znodes %v, want only %s", action, names, held.Path())
+			if names := w.names(c, "/lock"); len(names) != 2 || !strings.HasSuffix(held.Path(), names[0]) {
+				t.Errorf("action %d: got znodes %v, want only %s and one for Curator", action, names, held.Path())
 			}
+			w.server.Decide(nil)
 			stat, _, err := c.Exists(w.Context(), held.Path())
 			if err != nil || stat.Czxid != held.Token() {
 				t.Errorf("got token %d, want czxid %d (%v)", held.Token(), stat.Czxid, err)
@@ -147,8 +148,8 @@ func TestTryAndTimeout(t *testing.T) {
 		if !slices.Equal(positions, []int{1}) {
 			t.Errorf("got positions %v, want [1]", positions)
 		}
-		if names := w.names(a, "/lock"); len(names) != 1 {
-			t.Errorf("got %v, want only the holder: a contender that gives up must leave the queue", names)
+		if names := w.names(a, "/lock"); len(names) != 2 {
+			t.Errorf("got %v, want only the holder's two: a contender that gives up must leave the queue", names)
 		}
 		require.NoError(w, held.Release(w.Context()))
 		w.close(a, b)

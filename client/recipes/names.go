@@ -19,8 +19,9 @@ const (
 )
 
 var (
-	writerInfixes = []string{infixLock, infixCuratorLock, infixCuratorLatch, infixCuratorWrite}
-	allInfixes    = append([]string{infixRead, infixCuratorRead}, writerInfixes...)
+	curatorInfixes = []string{infixCuratorLock, infixCuratorLatch, infixCuratorWrite, infixCuratorRead}
+	writerInfixes  = []string{infixLock, infixCuratorLock, infixCuratorLatch, infixCuratorWrite}
+	allInfixes     = append([]string{infixRead, infixCuratorRead}, writerInfixes...)
 )
 
 // Servers append ten digits to the name of a sequential znode. After 9999999999 zabkeeper
@@ -69,7 +70,16 @@ func queueOf(names []string, infixes ...string) []member {
 	return queue
 }
 
-// contendersOf is queueOf without the extra znodes of contenders with LockOptions.Curator.
+// contendersOf is queueOf without the extra znodes that our contenders have for Curator. A contender's
+// first znode alone decides whether it is in the queue.
 func contendersOf(names []string, infixes ...string) []member {
-	return slices.CompactFunc(queueOf(names, infixes...), func(a, b member) bool { return a.id == b.id && len(a.id) == idLength })
+	return queueOf(slices.DeleteFunc(slices.Clone(names), isForCurator), infixes...)
+}
+
+func isForCurator(name string) bool {
+	if len(name) <= idLength {
+		return false
+	}
+	hasInfix := func(infix string) bool { return strings.HasPrefix(name[idLength:], infix) }
+	return slices.ContainsFunc(curatorInfixes, hasInfix) && isPlainID(name[:idLength])
 }

@@ -48,6 +48,29 @@ func remove(ctx context.Context, c *client.Client, path string) error {
 	return err
 }
 
+// removeAtOnce deletes children of dir in one transaction, so that a client that waits for them wakes once.
+func removeAtOnce(ctx context.Context, c *client.Client, dir string, names []string) error {
+	if len(names) > 1 {
+		var ops client.Ops
+		for _, name := range names {
+			ops.Delete(child(dir, name), client.AnyVersion)
+		}
+		err := retryWhileUnknown(func() error {
+			_, err := c.Multi(ctx, &ops)
+			return err
+		})
+		if !errors.Is(err, client.ErrNoNode) { // otherwise some may be left
+			return err
+		}
+	}
+	for _, name := range names {
+		if err := remove(ctx, c, child(dir, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // children returns the names of path's children, and none if path does not exist.
 func children(ctx context.Context, c *client.Client, path string) (names []string, err error) {
 	err = retryWhileUnknown(func() error {

@@ -35,7 +35,6 @@ var scenarios = []struct {
 		return recipes.NewRWLock(c, r.path, o).Write().Acquire
 	})},
 	{"election", lockScenario(true, func(r *trial, c *client.Client, o recipes.LockOptions) acquirer {
-		o.Curator = true
 		return recipes.NewElection(c, r.path, o).Campaign
 	})},
 	{"semaphore", lockScenario(true, func(r *trial, c *client.Client, o recipes.LockOptions) acquirer {

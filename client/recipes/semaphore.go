@@ -53,7 +53,6 @@ func (s *Semaphore) TryAcquire(ctx context.Context) (*Held, error) {
 
 func (s *Semaphore) acquire(ctx context.Context, try bool) (held *Held, err error) {
 	o := s.o
-	o.Curator = false
 	// Add one to the position, because even the head of the queue waits for one holder to release a lease.
 	if o.Waiting != nil {
 		o.Waiting = func(ahead int) { s.o.Waiting(ahead + 1) }
@@ -66,7 +65,7 @@ func (s *Semaphore) acquire(ctx context.Context, try bool) (held *Held, err erro
 		if err := s.checkLeaseCount(ctx); err != nil {
 			return err
 		}
-		waiter := &contender{Lock: NewLock(s.c, s.path+"-"+infixLock, o), id: newID()}
+		waiter := &contender{Lock: newLock(s.c, s.path+"-"+infixLock, o, allInfixes, infixLock), id: newID()}
 		defer func() { cleanUp(ctx, s.c, waiter.leave).awaitBriefly() }()
 		err := waiter.enter(ctx)
 		if err == nil {
@@ -206,8 +205,8 @@ func (s *Semaphore) awaitFree(ctx context.Context, try bool) error {
 
 // hasFree reports whether the children of the semaphore's path leave a lease free.
 func (s *Semaphore) hasFree(ctx context.Context, names []string) (bool, error) {
-	if slices.Contains(names, "leases") || slices.Contains(names, "locks") {
-		return false, fmt.Errorf("%s is a semaphore of Curator, which counts its leases differently; use another path", s.path)
+	if slices.Contains(names, curatorLeases) || slices.Contains(names, curatorLocks) {
+		return false, curatorSemaphoreError(s.path)
 	}
 	kazooLeases, err := ephemeralIDs(ctx, s.c, s.path, names)
 	return len(kazooLeases)+len(queueOf(names, infixLease)) < s.leases, err
@@ -219,7 +218,7 @@ func (s *Semaphore) take(ctx context.Context, head *contender, try bool) (held *
 	lease := &contender{
 		Lock:    &Lock{c: s.c, path: s.path, infixes: []string{infixLease}, blockedBy: allInfixes, options: s.o},
 		id:      head.id,
-		head:    child(head.path, head.name),
+		head:    child(head.path, head.names[0]),
 		dirData: s.encodedLeaseCount(),
 	}
 	if try {

@@ -44,7 +44,7 @@ func TestContendersOfOtherLibraries(t *testing.T) {
 			if _, err := recipes.NewLock(c, "/l", recipes.LockOptions{}).TryAcquire(w.Context()); !errors.Is(err, recipes.ErrTaken) {
 				t.Errorf("lock after %s: got %v", name, err)
 			}
-			reader := recipes.NewRWLock(c, "/l", recipes.LockOptions{Identifier: "ours", Curator: true}).Read()
+			reader := recipes.NewRWLock(c, "/l", recipes.LockOptions{Identifier: "ours"}).Read()
 			if _, err := reader.TryAcquire(w.Context()); (err == nil) != reads {
 				t.Errorf("reader after %s: got %v", name, err)
 			}

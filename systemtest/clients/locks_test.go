@@ -29,7 +29,7 @@ func TestCuratorTakesTurnsWithOurLocks(t *testing.T) {
 		"hold": func(kind string) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			if held, err = acquire(ctx, kind, recipes.LockOptions{Curator: true}); err != nil {
+			if held, err = acquire(ctx, kind, recipes.LockOptions{}); err != nil {
 				t.Fatal(kind, err)
 			}
 		},
@@ -46,32 +46,30 @@ func TestCuratorTakesTurnsWithOurLocks(t *testing.T) {
 	})
 }
 
-// TestGoZooKeeperTakesTurnsWithOurLocks needs no option: go-zookeeper reads kazoo's names.
+// TestGoZooKeeperTakesTurnsWithOurLocks: go-zookeeper fails at any name that it cannot read.
 func TestGoZooKeeperTakesTurnsWithOurLocks(t *testing.T) {
 	c := processes.New(t, 1)
 	k := c.Connect(t)
 	conn, _, err := zk.Connect(c.Addresses(), 30*time.Second, zk.WithLogger(silent))
 	require.NoError(t, err)
 	defer conn.Close()
-	for _, curator := range []bool{false, true} {
-		ours, theirs := recipes.NewRWLock(k, "/l", recipes.LockOptions{Curator: curator}).Write(), zk.NewLock(conn, "/l", zk.WorldACL(zk.PermAll))
-		held, err := ours.Acquire(t.Context())
-		require.NoError(t, err)
-		locked := make(chan error, 1)
-		go func() { locked <- theirs.Lock() }()
-		processes.Eventually(t, "go-zookeeper has queued", func() bool {
-			names, _ := ours.Contenders(t.Context())
-			return len(names) == 2
-		})
-		select {
-		case err := <-locked:
-			t.Fatal("go-zookeeper did not wait:", err)
-		case <-time.After(100 * time.Millisecond):
-		}
-		require.NoError(t, errors.Join(held.Release(t.Context()), <-locked))
-		if _, err := ours.TryAcquire(t.Context()); !errors.Is(err, recipes.ErrTaken) {
-			t.Errorf("got %v while go-zookeeper holds the lock", err)
-		}
-		require.NoError(t, theirs.Unlock())
+	ours, theirs := recipes.NewRWLock(k, "/l", recipes.LockOptions{}).Write(), zk.NewLock(conn, "/l", zk.WorldACL(zk.PermAll))
+	held, err := ours.Acquire(t.Context())
+	require.NoError(t, err)
+	locked := make(chan error, 1)
+	go func() { locked <- theirs.Lock() }()
+	processes.Eventually(t, "go-zookeeper has queued", func() bool {
+		names, _ := ours.Contenders(t.Context())
+		return len(names) == 2
+	})
+	select {
+	case err := <-locked:
+		t.Fatal("go-zookeeper did not wait:", err)
+	case <-time.After(100 * time.Millisecond):
 	}
+	require.NoError(t, errors.Join(held.Release(t.Context()), <-locked))
+	if _, err := ours.TryAcquire(t.Context()); !errors.Is(err, recipes.ErrTaken) {
+		t.Errorf("got %v while go-zookeeper holds the lock", err)
+	}
+	require.NoError(t, theirs.Unlock())
 }

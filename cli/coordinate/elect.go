@@ -22,8 +22,8 @@ func newElectCommand(env *cluster.Environment) *cobra.Command {
 		Use:   "elect [flags] PATH [--] COMMAND [ARGUMENT...]",
 		Short: "Run a command on one of several machines, the elected leader",
 		Long: `Stand for election at PATH, and run the command while this machine leads. When the
-command ends by itself, the leader resigns, the next in the queue leads, and zabkeeper
-exits with the command's status.
+command ends by itself, zabkeeper stops what it has left in the background, resigns, and
+exits with the command's status. The next in the queue then leads.
 
 If the leadership is lost, the command and all that it has started get TERM, and KILL
 after --grace. If no server answers, KILL comes before another leader can start, which

@@ -41,6 +41,7 @@ type lockFlags struct {
 	sessionTimeout time.Duration
 	grace          time.Duration
 	graceGiven     func() bool
+	leaveRunning   bool
 	acl            aclFlag
 
 	try       bool
@@ -64,6 +65,7 @@ func (f *lockFlags) add(cmd *cobra.Command) {
 		"how long others have to wait if this machine fails")
 	flags.DurationVar(&f.grace, "grace", 5*time.Second, "longest time between TERM and KILL when the command must end")
 	f.graceGiven = func() bool { return flags.Changed("grace") }
+	flags.BoolVar(&f.leaveRunning, "leave-running", false, "let what the command leaves in the background, such as a daemon, run on without the lock")
 	f.acl.addTo(cmd, "the nearest parent's, unless that is the root")
 	flags.Bool("curator", true, "make Curator's recipes wait, which is the default") // kept for scripts written for earlier versions
 	_ = flags.MarkHidden("curator")                                                  // the flag exists
@@ -93,9 +95,9 @@ session timeout.
 If the lock is lost, the command and all that it has started get TERM, and KILL after
 --grace. If no server answers, KILL comes before another holder can start, which leaves a
 fifth of --session-timeout at most. If the command is terminated, its programs are
-ended in the same way before the lock is released. If it exits by itself, what it has
-left in the background keeps running, without the lock. A command that is suspended with
-Ctrl-Z keeps the lock.
+ended in the same way before the lock is released. If it exits by itself, the lock is
+held until all that it has left in the background has ended. A command that is suspended
+with Ctrl-Z keeps the lock.
 
 Exit status: the command's own (128+N if signal N ended it), or
   123  the lock was lost, and the command was stopped

@@ -18,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/coordinate/job"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/internal/process"
 )
 
 const fencingVariable = "ZABKEEPER_FENCING_TOKEN"
@@ -84,12 +85,17 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 			// The exit status alone does not show whether a signal ended the command: a script with a trap may exit
 			// with any status. The script's background programs ignore INT, so they may still be running.
 			terminated := len(forwarded) > 0 || killed || j.WasInterrupted()
-			if terminated && j.Running() {
-				j.TerminateOnce()
-				l.end(j, held, timeout, "the command has left programs running; stopping them before "+l.path+" is released")
-			}
 			status, err := commandStatus(err)
-			return status, false, err
+			switch {
+			case terminated && j.Running():
+				l.endLeftovers(j, held, timeout)
+			case terminated, l.flags.leaveRunning:
+			case l.isElection:
+				l.endBackground(j, held, timeout)
+			default:
+				status, lost = l.awaitBackground(j, held, timeout, status)
+			}
+			return status, lost, err
 		case s := <-l.signals:
 			forwarded[sessionholder.Number(s)] = true
 			if sessionholder.Number(s) == syscall.SIGTERM {
@@ -99,8 +105,7 @@ func (l *lockedCommand) run(held *recipes.Held, timeout time.Duration) (status i
 		case s := <-j.Events():
 			j.Handle(s)
 		case <-held.Lost():
-			j.Signal(syscall.SIGTERM)
-			if l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err()))) {
+			if l.endAfterLoss(j, held, timeout) {
 				result := <-done
 				// If a forwarded signal has killed the command, 'zabkeeper elect' exits. If the command caught the
 				// signal, for example to reload its settings, 'zabkeeper elect' stands for election again.
@@ -128,8 +133,19 @@ func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *jo
 	fencing := fencingVariable + "=" + strconv.FormatInt(held.Token(), 10)
 	cmd.Env = append(os.Environ(), fencing)
 	_, onTerminal := console.Terminal(l.env.Stdin)
-	j, err := job.Start(cmd, job.Options{OnTerminal: onTerminal, Mark: fencing})
+	j, err := job.Start(cmd, job.Options{
+		OnTerminal: onTerminal,
+		Mark:       fencing,
+		// Another program that calls cli.Execute may have children of its own.
+		WithDaemons: process.CanReexec && !l.flags.leaveRunning,
+	})
 	return cmd, j, err
+}
+
+// endAfterLoss ends a job whose lock is lost, and reports whether all its processes have ended.
+func (l *lockedCommand) endAfterLoss(j *job.Job, held *recipes.Held, timeout time.Duration) (ended bool) {
+	j.Terminate()
+	return l.end(j, held, timeout, fmt.Sprintf("%s is lost (%s); stopping the command", l.path, client.Describe(held.Err())))
 }
 
 // end waits for a job that has just been told to stop. It sends KILL after --grace or shortly before another holder can start,

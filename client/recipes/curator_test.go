@@ -82,6 +82,7 @@ func TestAHandoverTakesFourRequests(t *testing.T) {
 	const waiters = 100
 	withFixture(t, func(w *fixture) {
 		var clients []*client.Client
+		require.NoError(w, w.dialInto(&clients).EnsurePath(w.Context(), "/lock"))
 		next := make(chan *recipes.Held, 1)
 		for range 1 + waiters {
 			lock := recipes.NewRWLock(w.dialInto(&clients), "/lock", recipes.LockOptions{}).Write()

@@ -2,7 +2,8 @@
 //
 // Contract: a job is the command's process group, or a job object on Windows. The job also ends if this process is
 // killed. On Linux, Signal also finds descendants that have moved to a process group of their own, as timeout(1) does,
-// provided that their parents still run. A program that leaves the session, as a daemon does, is not part of the job.
+// provided that their parents still run. A program that leaves the session, as a daemon does, is not part of the job,
+// unless Options.WithDaemons is set.
 //
 // If this process has a terminal, the command starts in this process's group, because otherwise it could not use the
 // terminal. On Linux, the job then consists of the command's descendants, and of any process group that the command
@@ -17,4 +18,8 @@ type Options struct {
 	OnTerminal bool
 	// Mark is an entry of the command's environment, NAME=VALUE, that no other job has.
 	Mark string
+	// WithDaemons makes all descendants of the command part of the job, on Linux. This process then
+	// adopts the job's orphans, so it must start no other program while the job runs. Of the signals,
+	// descendants in other sessions get only those that end the job.
+	WithDaemons bool
 }

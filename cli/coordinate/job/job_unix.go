@@ -3,6 +3,7 @@
 package job
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"os/exec"
@@ -20,6 +21,7 @@ type Job struct {
 	o          Options
 	command    *os.Process    // the command's own process
 	startTimes map[int]uint64 // start times of the job's processes as last listed, by PID; they guard against reused PIDs
+	pidIsFree  bool           // the command and its process group have ended, so another process may get their number
 	watchdog   *shellhelper.Shell
 	witness    shellhelper.Witness // only on a terminal
 
@@ -48,8 +50,10 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !o.OnTerminal}
 	process.EndWithParent(cmd)
 	j.watchdog = startWatchdog(o)
-	if o.OnTerminal {
+	if o.OnTerminal || o.WithDaemons {
 		j.adoptOrphans()
+	}
+	if o.OnTerminal {
 		j.witness = shellhelper.StartWitness()
 	}
 	if err := cmd.Start(); err != nil {
@@ -64,20 +68,25 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 // Events returns signals that the caller must pass to Handle while the command runs.
 func (j *Job) Events() <-chan os.Signal { return j.events }
 
-// Signal sends a signal to all processes of the job.
-func (j *Job) Signal(s syscall.Signal) {
+// Signal sends a signal to the processes of the job. Daemons get only KILL.
+func (j *Job) Signal(s syscall.Signal) { j.signal(s, s == syscall.SIGKILL) }
+
+// Terminate sends TERM to all processes of the job.
+func (j *Job) Terminate() { j.signal(syscall.SIGTERM, true) }
+
+func (j *Job) signal(s syscall.Signal, toDaemons bool) {
 	// List the processes before signaling them: once a parent has ended, its children are hard to find.
-	pids, listed := j.processes()
+	pids, listed := j.processes(toDaemons)
 	if s == syscall.SIGTERM {
 		j.terminated = maps.Clone(j.startTimes)
 	}
-	if !j.o.OnTerminal {
+	if !j.o.OnTerminal && !j.pidIsFree {
 		_ = syscall.Kill(-j.command.Pid, s) // this fails if the processes have already ended
 	} else if !listed {
 		_ = j.command.Signal(s)
 	}
 	for _, pid := range pids {
-		if group, _ := syscall.Getpgid(pid); j.o.OnTerminal || group != j.command.Pid {
+		if group, _ := syscall.Getpgid(pid); j.o.OnTerminal || !j.isCommandsID(group) {
 			_ = syscall.Kill(pid, s)
 		}
 	}
@@ -88,10 +97,10 @@ func (j *Job) Signal(s syscall.Signal) {
 // an earlier TERM counts for the whole job.
 func (j *Job) TerminateOnce() {
 	if j.terminated == nil {
-		j.Signal(syscall.SIGTERM)
+		j.Terminate()
 		return
 	}
-	pids, _ := j.processes()
+	pids, _ := j.processes(true)
 	for _, pid := range pids {
 		if since, had := j.terminated[pid]; !had || since != j.startTimes[pid] {
 			_ = syscall.Kill(pid, syscall.SIGTERM) // this fails if the process has already ended
@@ -102,15 +111,30 @@ func (j *Job) TerminateOnce() {
 
 // Running reports whether any process of the job runs.
 func (j *Job) Running() bool {
-	if !j.o.OnTerminal && len(j.startTimes) == 0 && syscall.Kill(-j.command.Pid, 0) == syscall.ESRCH {
+	commandHasEnded := errors.Is(j.command.Signal(syscall.Signal(0)), os.ErrProcessDone)
+	if commandHasEnded && !j.pidIsFree && syscall.Kill(-j.command.Pid, 0) == syscall.ESRCH {
+		j.pidIsFree = true
+		j.watchdog.SendPID(0)
+	}
+	// Every descendant is below an orphan by now. Unlike a list of all processes, that misses none
+	// that forks and exits meanwhile.
+	if j.adopts && j.o.WithDaemons {
+		return !commandHasEnded || j.hasOrphans()
+	}
+	if !j.o.OnTerminal && len(j.startTimes) == 0 && j.pidIsFree {
 		return false
 	}
 	// The list leaves out zombies, which stay forever in a container without an init process.
-	if pids, listed := j.processes(); listed {
+	if pids, listed := j.processes(true); listed {
 		j.reapOrphans() // the caller does not handle Events while it waits for the job to end
 		return len(pids) > 0
 	}
 	return !j.o.OnTerminal || j.command.Signal(syscall.Signal(0)) == nil
+}
+
+// isCommandsID reports whether a number is that of the command, or of the process group that it has started.
+func (j *Job) isCommandsID(id int) bool {
+	return j.command != nil && id == j.command.Pid && !j.pidIsFree
 }
 
 // Close stops guarding the job. Any of its processes that are still running keep running.

@@ -84,6 +84,12 @@ func (j *Job) Signal(s syscall.Signal) {
 	}
 }
 
+// Terminate sends TERM to the job.
+func (j *Job) Terminate() { j.Signal(syscall.SIGTERM) }
+
+// Programs returns the name and the PID of each process of the job. Only Linux tells them.
+func (j *Job) Programs() []string { return nil }
+
 // TerminateOnce sends TERM to the job, unless Signal has done that. Many programs abort their shutdown at a second one.
 func (j *Job) TerminateOnce() {
 	if !j.terminated {

@@ -3,6 +3,10 @@ package job
 import (
 	"os"
 	"os/signal"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/prometheus/procfs"
@@ -11,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/process"
 )
 
-// adoptOrphans makes this process a subreaper, so that it becomes the parent of every orphaned descendant. On a
-// terminal, that is the only way to recognize a descendant that has changed its environment or process group. Call it
+// adoptOrphans makes this process a subreaper, so that it becomes the parent of every orphaned descendant. That
+// is the only way to recognize a descendant that has changed its environment or process group. Call it
 // before the command starts.
 func (j *Job) adoptOrphans() {
 	before, listed := children()
@@ -50,7 +54,7 @@ func (j *Job) hasAdopted(stat *procfs.ProcStat) bool {
 
 // hasStarted reports whether pid is the command, the watchdog or the witness. An exec.Cmd waits for each of these.
 func (j *Job) hasStarted(pid int) bool {
-	return j.command != nil && pid == j.command.Pid || j.watchdog.Is(pid) || j.witness.Is(pid)
+	return j.isCommandsID(pid) || j.watchdog.Is(pid) || j.witness.Is(pid)
 }
 
 // reapOrphans waits for adopted processes that have ended, as init would. Otherwise they would remain as zombies, and a
@@ -67,13 +71,49 @@ func (j *Job) reapOrphans() {
 	}
 }
 
+// hasOrphans reports whether an adopted process is left. One that ends meanwhile still counts,
+// because the list may lack its children.
+func (j *Job) hasOrphans() bool {
+	j.reapOrphans()
+	all, _ := children()
+	return slices.ContainsFunc(all, func(child procfs.ProcStat) bool { return j.hasAdopted(&child) })
+}
+
 // children returns the children of this process, if /proc lists them.
 func children() (own []procfs.ProcStat, listed bool) {
-	all, listed := listAll()
-	for _, p := range all {
-		if stat, err := p.Stat(); err == nil && stat.PPID == os.Getpid() {
+	pids, listed := childrenOfThreads()
+	if !listed {
+		var all procfs.Procs
+		all, listed = listAll()
+		for _, p := range all {
+			pids = append(pids, p.PID)
+		}
+	}
+	for _, pid := range pids {
+		if stat, err := statOf(pid); err == nil && stat.PPID == os.Getpid() {
 			own = append(own, stat)
 		}
 	}
 	return own, listed
+}
+
+// childrenOfThreads asks the kernel for the children of this process. That is much faster than a look
+// at every process, which would delay each handover of a lock, but not all kernels offer it.
+func childrenOfThreads() (pids []int, listed bool) {
+	files, _ := filepath.Glob("/proc/self/task/*/children") // the pattern is valid
+	if len(files) == 0 || !hasOwnProc() {
+		return nil, false
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil { // the thread has ended, and another has its children
+			return nil, false
+		}
+		for word := range strings.FieldsSeq(string(text)) {
+			if pid, err := strconv.Atoi(word); err == nil {
+				pids = append(pids, pid)
+			}
+		}
+	}
+	return pids, true
 }

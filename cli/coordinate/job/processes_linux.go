@@ -1,6 +1,7 @@
 package job
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"syscall"
@@ -19,15 +20,40 @@ func (j *Job) Handle(s os.Signal) {
 
 // listAll returns all processes, unless /proc is missing or belongs to another namespace.
 func listAll() (all procfs.Procs, listed bool) {
-	if self, err := procfs.Self(); err != nil || self.PID != os.Getpid() {
+	if !hasOwnProc() {
 		return nil, false
 	}
 	all, err := procfs.AllProcs()
 	return all, err == nil
 }
 
-// processes returns the processes of the job that have not ended, if /proc lists them.
-func (j *Job) processes() (pids []int, listed bool) {
+func hasOwnProc() bool {
+	self, err := procfs.Self()
+	return err == nil && self.PID == os.Getpid()
+}
+
+// Programs returns the name and the PID of each process of the job, as far as the system tells them.
+func (j *Job) Programs() (names []string) {
+	pids, _ := j.processes(true)
+	for _, pid := range pids {
+		if stat, err := statOf(pid); err == nil {
+			names = append(names, fmt.Sprintf("%s with PID %d", stat.Comm, pid))
+		}
+	}
+	return names
+}
+
+func statOf(pid int) (procfs.ProcStat, error) {
+	p, err := procfs.NewProc(pid)
+	if err != nil {
+		return procfs.ProcStat{}, err
+	}
+	return p.Stat()
+}
+
+// processes returns the processes of the job that have not ended, if /proc lists them. They include
+// its daemons only if both the argument and Options.WithDaemons ask for them.
+func (j *Job) processes(withDaemons bool) (pids []int, listed bool) {
 	all, listed := listAll()
 	if !listed {
 		return nil, false
@@ -38,7 +64,7 @@ func (j *Job) processes() (pids []int, listed bool) {
 		if err != nil || process.HasEnded(&stat) || p.PID == os.Getpid() {
 			continue
 		}
-		if stat.Session == j.session || stat.Session == j.command.Pid {
+		if withDaemons && j.o.WithDaemons || stat.Session == j.session || stat.Session == j.command.Pid {
 			started[p.PID] = stat.Starttime
 		}
 		if j.includes(p, &stat) {
@@ -76,7 +102,7 @@ func (j *Job) includes(p procfs.Proc, stat *procfs.ProcStat) bool {
 	if since, known := j.startTimes[p.PID]; known && since == stat.Starttime {
 		return true
 	}
-	if p.PID == j.command.Pid || stat.PGRP == j.command.Pid { // even on a terminal, the command may start a group of its own
+	if j.isCommandsID(p.PID) || j.isCommandsID(stat.PGRP) { // even on a terminal, the command may start a group of its own
 		return true
 	}
 	if j.adopts {

@@ -4,7 +4,12 @@ package job
 
 import "os"
 
-func (j *Job) processes() (pids []int, listed bool) { return nil, false }
+func (j *Job) processes(bool) (pids []int, listed bool) { return nil, false }
+
+// Programs returns the name and the PID of each process of the job. Only Linux tells them.
+func (j *Job) Programs() []string { return nil }
+
+func (j *Job) hasOrphans() bool { return false }
 
 func (j *Job) adoptOrphans() {}
 

@@ -12,11 +12,11 @@ import (
 // The parts of a watchdog's script.
 const (
 	awaitDeath = `trap '' HUP INT TERM
-read -r command
-read -r _
+command=0
+while read -r line; do command=$line; done
 `
 	// killGroup kills the command's process group. On a terminal, that group exists only if the command has created it.
-	killGroup = `[ -z "$command" ] || kill -s KILL -- "-$command"
+	killGroup = `[ "$command" = 0 ] || kill -s KILL -- "-$command"
 `
 	// killMarked kills the job's processes in this process's own group. That group may also contain the script that
 	// started this process, and the other programs of its pipeline, so only processes with Options.Mark in their
@@ -33,7 +33,8 @@ done`
 )
 
 // startWatchdog starts a shell that kills the job if this process dies. The caller must send it the command's PID with
-// SendPID. The shell has its own process group, so signals to this process's group do not reach it.
+// SendPID, and 0 once that number is free. The shell has its own process group, so signals to this
+// process's group do not reach it.
 func startWatchdog(o Options) *shellhelper.Shell {
 	if o.OnTerminal {
 		return shellhelper.Start(true, awaitDeath+killGroup+killMarked, o.Mark, strconv.Itoa(syscall.Getpgrp()))

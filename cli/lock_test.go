@@ -151,3 +151,15 @@ func TestElectRejoinsTheElection(t *testing.T) {
 		t.Errorf("got %d %q %q, want 5 after leading twice", status, stdout, stderr)
 	}
 }
+
+func TestTheJobGetsTheClusterAndNoPassword(t *testing.T) {
+	_, addr := newServer(t)
+	t.Setenv("ZABKEEPER_SERVERS", "other:2181")
+	t.Setenv("ZABKEEPER_AUTH", "digest:bob:own")
+	for _, verb := range []string{"lock", "elect"} {
+		status, stdout, stderr := run("", verb, "--server", addr+"/app", "--auth", "digest:anna:hidden-word", "/l", "env")
+		require.Zero(t, status, stderr)
+		assert.Subset(t, strings.Split(stdout, "\n"), []string{"ZABKEEPER_SERVERS=" + addr + "/app", "ZABKEEPER_AUTH=digest:bob:own"})
+		assert.NotContains(t, stdout, "hidden-word")
+	}
+}

@@ -213,6 +213,9 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if address == "" && f.server == "" {
 		c.name = cmp.Or(f.name, c.name)
 	}
+	if f.name == "" {
+		p = jobProfile(c.Servers)
+	}
 	if err := f.secure(c, p, defaultTLS); err != nil {
 		return nil, err
 	}

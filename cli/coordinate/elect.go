@@ -30,7 +30,8 @@ after --grace. If no server answers, KILL comes before another leader can start,
 leaves a fifth of --session-timeout at most. The machine then stands for election again.
 
 In the command's environment, ZABKEEPER_FENCING_TOKEN is a number that is higher for
-every new leader. 'zabkeeper elect --list PATH' shows who leads and who is next.
+every new leader, and ZABKEEPER_SERVERS names the election's cluster.
+'zabkeeper elect --list PATH' shows who leads and who is next.
 
 Exit status: the command's own (128+N if signal N ended it), or
   123  a signal ended the election just as the leadership was lost

@@ -90,7 +90,8 @@ next in the queue. Standard error shows how many are ahead.
 In the command's environment, ZABKEEPER_FENCING_TOKEN is a number that is higher for
 every new holder. Whatever the command writes to should refuse a lower number than it
 has seen before: nothing else can stop a command that was paused for longer than the
-session timeout.
+session timeout. ZABKEEPER_SERVERS names the lock's cluster, so that zabkeeper's commands
+use it too.
 
 If the lock is lost, the command and all that it has started get TERM, and KILL after
 --grace. If no server answers, KILL comes before another holder can start, which leaves a
@@ -182,17 +183,22 @@ func newLockedCommand(env *cluster.Environment, f *lockFlags, args []string) (*l
 		return nil, err
 	}
 	c, err := env.Cluster.Find("")
+	if err != nil {
+		return nil, err
+	}
+	variables, err := env.Cluster.JobVariables(c)
 	if slices.Contains(args[1:], "--server") {
 		_, _ = fmt.Fprintln(env.Stderr, "--server after the path belongs to your command; put it before the path to choose the servers")
 	}
 	path := "/" + strings.TrimPrefix(args[0], "/")
-	return &lockedCommand{env: env, flags: f, cluster: c, path: path, args: args[1:]}, err
+	return &lockedCommand{env: env, flags: f, cluster: c, variables: variables, path: path, args: args[1:]}, err
 }
 
 type lockedCommand struct {
 	env         *cluster.Environment
 	flags       *lockFlags
 	cluster     *cluster.Cluster
+	variables   []string // the entries of the environment that take the job to that cluster
 	path        string
 	args        []string
 	holder      *sessionholder.Holder // nil unless this is a holder process; see runLocked

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -131,7 +132,7 @@ func (l *lockedCommand) start(held *recipes.Held, args []string) (*exec.Cmd, *jo
 	// started a daemon that keeps those streams open.
 	cmd.WaitDelay = time.Second
 	fencing := fencingVariable + "=" + strconv.FormatInt(held.Token(), 10)
-	cmd.Env = append(os.Environ(), fencing)
+	cmd.Env = slices.Concat(os.Environ(), l.variables, []string{fencing})
 	_, onTerminal := console.Terminal(l.env.Stdin)
 	j, err := job.Start(cmd, job.Options{
 		OnTerminal: onTerminal,

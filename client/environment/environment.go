@@ -32,6 +32,8 @@ import (
 // If the files that these variables name have changed, the Dialer reads them again for the next connection. If it
 // cannot use them, it keeps the earlier certificates, and warns through slog's default logger.
 //
+// In the job of 'zabkeeper lock' or 'elect', the options have that command's servers and certificates.
+//
 // Every error names its variable and wraps client.ErrOptions. None contains a password.
 func Options() (client.Options, error) {
 	v := envvars.Read()
@@ -44,7 +46,7 @@ func Options() (client.Options, error) {
 	if err := addLogin(&o, v.Auth); err != nil {
 		return client.Options{}, err
 	}
-	if err := addEncryption(&o, v); err != nil {
+	if err := addEncryption(&o, v, envvars.JobAt(o.Servers)); err != nil {
 		return client.Options{}, err
 	}
 	return o, nil
@@ -66,11 +68,12 @@ func addLogin(o *client.Options, auth string) error {
 	return nil
 }
 
-func addEncryption(o *client.Options, v envvars.Values) error {
+func addEncryption(o *client.Options, v envvars.Values, job envvars.Job) error {
+	v.CA, v.Cert, v.Key = cmp.Or(job.CA, v.CA), cmp.Or(job.Cert, v.Cert), cmp.Or(job.Key, v.Key)
 	if v.Key != "" && v.Cert == "" {
 		return fmt.Errorf("%w: ZABKEEPER_KEY is set, but ZABKEEPER_CERT does not name its certificate", client.ErrOptions)
 	}
-	if v.CA == "" && v.Cert == "" {
+	if v.CA == "" && v.Cert == "" && !job.TLS {
 		return nil
 	}
 	manager, err := certificates.New(certificates.Options{

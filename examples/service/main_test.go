@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
@@ -74,7 +75,7 @@ func TestServiceSurvives(t *testing.T) {
 					return false
 				}
 			}
-			queue, _ := c.Children(ctx, "/mailer/leader")
+			queue, _ := recipes.NewElection(c, "/mailer/leader", recipes.LockOptions{}).Contenders(ctx)
 			return len(queue) == 2 && a.hasLogged("leading", "true") != b.hasLogged("leading", "true")
 		})
 	}

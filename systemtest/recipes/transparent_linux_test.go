@@ -49,6 +49,9 @@ func TestLockIsTransparent(t *testing.T) {
 			}
 			for _, verb := range []string{"lock", "elect"} {
 				wrap := fmt.Sprintf("%s %s --server %s /%s --", processes.Binary, verb, c.Addresses()[0], strings.ReplaceAll(name, " ", "-"))
+				if name == "background" {
+					wrap = strings.Replace(wrap, "--server", "--leave-running --server", 1)
+				}
 				if got := runWrapped(t, wrap, script); got != want {
 					t.Errorf("below %s, the script prints\n%s\ninstead of\n%s", verb, got, want)
 				}

@@ -49,10 +49,10 @@ func Start(cmd *exec.Cmd, o Options) (*Job, error) {
 	j.session, _ = unix.Getsid(0) // it cannot fail for this process
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: !o.OnTerminal}
 	process.EndWithParent(cmd)
-	j.watchdog = startWatchdog(o)
 	if o.OnTerminal || o.WithDaemons {
 		j.adoptOrphans()
 	}
+	j.watchdog = startWatchdog(o)
 	if o.OnTerminal {
 		j.witness = shellhelper.StartWitness()
 	}

@@ -1,9 +1,9 @@
 package job
 
 import (
+	"errors"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,9 +74,13 @@ func (j *Job) reapOrphans() {
 // hasOrphans reports whether an adopted process is left. One that ends meanwhile still counts,
 // because the list may lack its children.
 func (j *Job) hasOrphans() bool {
+	isAdopted := func(child procfs.ProcStat) bool { return j.hasAdopted(&child) }
+	if all, _ := children(); !slices.ContainsFunc(all, isAdopted) {
+		return false
+	}
 	j.reapOrphans()
 	all, _ := children()
-	return slices.ContainsFunc(all, func(child procfs.ProcStat) bool { return j.hasAdopted(&child) })
+	return slices.ContainsFunc(all, isAdopted)
 }
 
 // children returns the children of this process, if /proc lists them.
@@ -100,13 +104,19 @@ func children() (own []procfs.ProcStat, listed bool) {
 // childrenOfThreads asks the kernel for the children of this process. That is much faster than a look
 // at every process, which would delay each handover of a lock, but not all kernels offer it.
 func childrenOfThreads() (pids []int, listed bool) {
-	files, _ := filepath.Glob("/proc/self/task/*/children") // the pattern is valid
-	if len(files) == 0 || !hasOwnProc() {
+	if !hasOwnProc() {
 		return nil, false
 	}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil { // the thread has ended, and another has its children
+	if errors.Is(unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil), unix.ECHILD) {
+		return nil, true
+	}
+	threads, err := os.ReadDir("/proc/self/task")
+	if err != nil {
+		return nil, false
+	}
+	for _, thread := range threads {
+		text, err := os.ReadFile("/proc/self/task/" + thread.Name() + "/children")
+		if err != nil { // the kernel lacks the file, or the thread has ended and another has its children
 			return nil, false
 		}
 		for word := range strings.FieldsSeq(string(text)) {

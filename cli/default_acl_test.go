@@ -116,7 +116,9 @@ func TestTheFoldersOfALockTakeTheirParentsACL(t *testing.T) {
 	runAt(t, at, 0, "", asAnna+"lock /s/a/lock true")
 	runAt(t, at, 0, "", asAnna+"elect /s/a/election true")
 	runAt(t, at, 0, "", asAnna+"put /s/a/data x")
-	for _, path := range []string{"/s/a", "/s/a/lock", "/s/a/election"} {
+	runAt(t, at, 0, "", asAnna+"create /s/open 2 world:anyone:cdrwa")
+	runAt(t, at, 0, "", asAnna+"lock -n 2 /s/open true")
+	for _, path := range []string{"/s/a", "/s/a/lock", "/s/a/election", "/s/open-__lock__"} {
 		assert.Equal(t, "anna:cdrwa,anna:r", aclOf(t, at, path), "with one mark")
 	}
 	assert.Equal(t, "anna:cdrwa", aclOf(t, at, "/s/a/data"))

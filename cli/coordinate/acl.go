@@ -38,13 +38,20 @@ func (f *aclFlag) Type() string { return "ACL" }
 // defaultACL returns the ACL of a participant's znodes and of the folders that it creates, or nil if
 // they are open.
 func (l *lockedCommand) defaultACL(ctx context.Context, c *client.Client) ([]client.ACL, error) {
-	acl, err := defaultacl.New(c, defaultacl.ForFolder).For(ctx, path.Join(l.path, "participant"))
+	chooser := defaultacl.New(c, defaultacl.ForFolder)
+	acl, err := chooser.For(ctx, path.Join(l.path, "participant"))
+	if l.flags.semaphore && acl == nil && err == nil { // its queue is a second folder, beside the path
+		acl, err = chooser.For(ctx, l.path+"-__lock__/participant")
+	}
+	if op, ok := errors.AsType[*client.OpError](err); ok {
+		return nil, &client.OpError{Op: "create a participant of", Path: l.path, Err: op.Err}
+	}
 	refusal, refused := errors.AsType[*defaultacl.Refusal](err)
 	switch {
 	case !refused:
 		return acl, err
 	// No folder is missing, and the lock's own ACL says who may list and delete participants. They only
-	// have to read each other's znodes. A semaphore needs a second folder for its queue.
+	// have to read each other's znodes. A semaphore may lack the folder of its queue.
 	case refusal.Parent == path.Join(c.Chroot(), l.path) && !l.flags.semaphore:
 		return client.ReadACL(), nil
 	}

@@ -77,13 +77,13 @@ func TestTTLTakesATimeOrMilliseconds(t *testing.T) {
 	zk, err := client.Dial(t.Context(), client.Options{Servers: []string{at}})
 	require.NoError(t, err)
 	defer zk.Close(t.Context())
-	for text, want := range map[string]time.Duration{"500000": 500 * time.Second, "500s": 500 * time.Second, "1.5h": 90 * time.Minute} {
+	for text, want := range map[string]time.Duration{"500000": 500 * time.Second, "500s": 500 * time.Second, "1.5h": 90 * time.Minute, "2d": 48 * time.Hour} {
 		runAt(t, at, 0, "", "create --ttl "+text+" /"+text)
 		_, ttl, err := zk.Kind(t.Context(), "/"+text)
 		require.NoError(t, err)
 		require.Equal(t, want, ttl)
 	}
-	for _, text := range []string{"500us", "1.5", "2d", "-5s", "18446744073710"} {
+	for _, text := range []string{"500us", "1.5", "2w", "-5s", "18446744073710"} {
 		runAt(t, at, 2, "", "create --ttl="+text+" /refused")
 	}
 	require.Contains(t, runAt(t, at, 2, "", "create --ttl 0s /lasting"), "the znode does not expire")

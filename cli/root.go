@@ -54,7 +54,7 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	env := &cluster.Environment{
 		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{Isolated: true}}
 	root := newRootCommand(env)
-	words := shell.Arguments(root, shell.ZooKeeperFlags(args))
+	words := shell.Arguments(root, shell.ZooKeeperFlags(root, args))
 	root.PersistentPreRunE = func(c *cobra.Command, own []string) error {
 		env.Cluster.ClosesOnSignal = !slices.Contains(signalHandlingCommands, nameOf(c)) || isList(c)
 		return checkLine(env, c, own, words)
@@ -180,6 +180,7 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 			root.AddCommand(c)
 		}
 	}
+	console.AcceptDays(root)
 	putUsageFirst(root)
 	fitHelp(root)
 	root.SetHelpCommand(newHelpCommand())

@@ -140,3 +140,50 @@ func TestLinkExitsAfterACommandWithAWatch(t *testing.T) {
 		require.Zero(t, status, stderr)
 	}
 }
+
+func TestLinkOverlooksMistakesOnlyInReads(t *testing.T) {
+	_, address := newServer(t)
+	t.Setenv("ZOOCFGDIR", t.TempDir())
+	run("create /a value\ncreate /a/child\n", "cli", address)
+	_, port, _ := strings.Cut(address, ":")
+	link := func(line, input string) (int, string, string) {
+		line = strings.NewReplacer("ADDRESS", address, "PORT", port).Replace(line)
+		return run(input, strings.Fields("zkCli.sh "+line)...)
+	}
+	for _, test := range []struct{ line, input, stdout, stderr string }{
+		{"-server=ADDRESS get /a", "", "value\n", "^$"},
+		{"-serverADDRESS -timeout=9000 -r", "get /a\n", "value\n", "^$"},
+		{"-server ::ffff:ADDRESS/a ls /", "", "[child]\n", "^$"},
+		{"-server 0:PORT get /a", "", "value\n", "^$"},
+		{"-server ADDRESS -cmd get /a", "", "value\n", "warning: .* unknown flag -cmd\n$"},
+		{"-Dpassword=secret --old -ro -server ADDRESS", "get /a\n", "value\n", "flag -Dpassword, unknown flag --old, unknown flag -ro\n$"},
+		{"-o json -cmd -server ADDRESS get /a", "", `"data":"value"`, "unknown flag -cmd"},
+		{"-server ADDRESS get /a w", "", "value\n", `surplus words "w"`},
+		{"-server ADDRESS", "ls /a # it's the children\nquit now\nget /a\n", "[child]\n", `(?s)words "# it's the children".*words "now"`},
+		{"-server ADDRESS getAcl /a b c", "", "'world,'anyone\n: cdrwa\n", `surplus words "b c"`},
+		{"-server ADDRESS get -x /a", "", "|00000000| 76 61 6c 75 65                                  |value           |\n", "^$"},
+	} {
+		status, stdout, stderr := link(test.line, test.input)
+		require.Zero(t, status, "%s: %s", test.line, stderr)
+		require.Contains(t, stdout, test.stdout, test.line)
+		require.Regexp(t, test.stderr, stderr, test.line)
+	}
+	for _, test := range [][2]string{
+		{"-server ADDRESS -cmd set /a other"},
+		{"-server ADDRESS -Dx=y", "set /a other\n"},
+		{"-server ADDRESS,no-port.invalid: set /a other"},
+		{"-server= set /a other"},
+		{"-server ADDRESS set /a other words"},
+		{"-server ADDRESS", "deleteall /a # all of it\n"},
+		{"-server ADDRESS", "connect ADDRESS 2182\n"},
+	} {
+		status, _, _ := link(test[0], test[1])
+		require.NotZero(t, status, test)
+	}
+	_, stdout, _ := link("-server ADDRESS get /a", "")
+	require.Equal(t, "value\n", stdout)
+	status, _, stderr := link("-server=ADDRESS set /a other", "")
+	require.Zero(t, status, stderr)
+	status, _, _ = run("", "cli", "-server", address, "get", "/a", "w")
+	require.NotZero(t, status, "only the link is lenient")
+}

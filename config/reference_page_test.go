@@ -21,7 +21,8 @@ This page lists every setting of a server. Put the ones that you want to change 
 'zabkeeper serve --config FILE'. The packages read '/etc/zabkeeper/server.toml'. To check a file, run
 'zabkeeper config check --config FILE'.
 
-Durations are strings such as '"2s"' or '"500ms"', and sizes are in bytes. A key such as 'log.level' can also be written as 'level' below
+Durations are strings such as '"500ms"', '"2s"' or '"1d"'. Sizes are numbers of bytes, or strings such as '"500kB"' or '"2GiB"'.
+A key such as 'log.level' can also be written as 'level' below
 '[log]'.
 
 A changed setting needs a restart, unless its entry says that a reload applies it. [Change the settings](../operate/changing.md) explains

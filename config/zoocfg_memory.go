@@ -47,7 +47,7 @@ func (z *zooCfg) applyMemoryLimits() {
 				value = n
 			}
 			if what := s.assign(value); what != "" {
-				z.problem(v.property, what, s.fix())
+				z.problem(v.property, what, strings.ReplaceAll(s.fix(), `"`, "")) // a zoo.cfg has no quotes
 			}
 		}
 	}

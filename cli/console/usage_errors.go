@@ -80,6 +80,9 @@ func FlagMistake(err error, flags *pflag.FlagSet) error {
 	case errors.As(err, &invalid):
 		f := invalid.GetFlag()
 		value := wording.Excerpt(invalid.GetValue())
+		if _, isSize := f.Value.(withUnits); isSize {
+			return fmt.Errorf("--%s %q: give a whole number of bytes, or a size such as 500kB or 2GiB", f.Name, value)
+		}
 		if unit, _ := pflag.UnquoteUsage(f); f.Value.Type() == "int" && unit == strings.ToUpper(unit) && unit != "NUMBER" {
 			return fmt.Errorf("--%s %q: give a whole number of %s", f.Name, value, strings.ToLower(unit))
 		}

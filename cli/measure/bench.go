@@ -73,6 +73,7 @@ Exit status: 1 if servers refused or lost something, 3 if none could be reached.
 	f.IntVarP(&o.Rate, "rate", "r", 0, "requests per second over all connections (default: as many as possible)")
 	f.IntVarP(&o.Nodes, "nodes", "n", 0, "znodes to use, or children to list (default 1000; list 100)")
 	f.IntVar(&o.ValueBytes, "value", 100, "size of a value in bytes")
+	console.AcceptSize(f.Lookup("value"))
 	f.BoolVar(&o.EqualValues, "equal-values", false, "write the same value each time, which compresses well, instead of random ones")
 	f.Float64Var(&o.Reads, "reads", 0.9, "mixed: the share of reads")
 	f.DurationVarP(&o.Duration, "duration", "d", 5*time.Second, "how long to measure")

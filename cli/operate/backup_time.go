@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
+	"github.com/zabkeeper/zabkeeper/internal/settings/quantity"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -40,7 +41,7 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	if ago, err := time.ParseDuration(text); err == nil {
+	if ago, err := quantity.ParseDuration(text); err == nil {
 		return now.Add(-ago.Abs()), nil
 	}
 	for _, layout := range zonedLayouts {

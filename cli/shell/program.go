@@ -108,6 +108,9 @@ command line, 3 if no server could be reached.`,
 			if err := sh.checkOwnFlags(cmd, words); err != nil {
 				return err
 			}
+			if err := sh.checkTolerated(words); err != nil {
+				return err
+			}
 			if err := sh.useZooKeepersSettings(); err != nil {
 				return console.Exit(console.StatusUsage, err)
 			}

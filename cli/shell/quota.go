@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
@@ -37,7 +38,7 @@ var limitFlags = []quotaLimit{
 func quotaCommands() []*command {
 	return []*command{
 		{name: "setquota", args: "PATH", short: "Limit the znodes and bytes in a znode and everything below it",
-			examples: []string{"-N 10000 /app"},
+			examples: []string{"-N 10000 /app", "-B 50MB /app"},
 			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSetQuota,
 			long: "Servers refuse writes above -N or -B. ZooKeeper, and a server with a zoo.cfg, do so only\n" +
 				"with enforceQuota=true; without it, they log such writes.",
@@ -46,10 +47,14 @@ func quotaCommands() []*command {
 					f.IntP(l.flag, l.letter, -1, l.usage)
 					f.Lookup(l.flag).DefValue = "none"
 				}
+				console.AcceptSize(f.Lookup("bytes"))
+				console.AcceptSize(f.Lookup("bytes-hard"))
 			}},
 		{name: "listquota", args: "PATH", short: "Print a znode's quota and its use",
 			examples: []string{"/app"},
-			minArgs:  1, maxArgs: 1, paths: 1, noTimeout: true, topLevel: true, run: runListQuota},
+			long: "With -o json, the numbers are count_used, bytes_used, count_limit, bytes_limit,\n" +
+				"count_hard_limit and bytes_hard_limit. A limit that is not set is null.",
+			minArgs: 1, maxArgs: 1, paths: 1, noTimeout: true, topLevel: true, run: runListQuota},
 		{name: "delquota", args: "PATH", short: "Remove a znode's quota",
 			examples: []string{"/app"},
 			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteQuota,
@@ -75,12 +80,25 @@ func (sh *shell) quotaOf(path string) (string, error) {
 // limitsOf returns the limits that are set, by their keys.
 func (sh *shell) limitsOf(ctx context.Context, dir string) (map[string]string, error) {
 	text, _, err := sh.client.Get(ctx, dir+quotaLimits)
+	return quotaValues(text), err
+}
+
+// quotaValues returns the values in the data of a quota's limits or usage, by their keys.
+func quotaValues(text []byte) map[string]string {
 	words := strings.FieldsFunc(string(text), func(r rune) bool { return strings.ContainsRune("=,;", r) })
 	values := map[string]string{}
 	for pair := range slices.Chunk(words, 2) {
 		values[pair[0]] = pair[len(pair)-1]
 	}
-	return values, err
+	return values
+}
+
+// quotaNumber returns one of the quotaValues as a number for JSON and YAML, or nil if it is not set.
+func quotaNumber(values map[string]string, key string) any {
+	if n, err := strconv.ParseInt(values[key], 10, 64); err == nil && n >= 0 {
+		return n
+	}
+	return nil
 }
 
 // limitsText writes limits in ZooKeeper's format.
@@ -151,6 +169,11 @@ func runListQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 		err = nil
 	}
 	value := map[string]any{"path": in.args[0], "quota": string(quota), "used": string(usage)}
+	limits, used := quotaValues(quota), quotaValues(usage)
+	for _, l := range limitFlags {
+		value[strings.ReplaceAll(l.flag, "-", "_")+"_limit"] = quotaNumber(limits, l.key)
+	}
+	value["count_used"], value["bytes_used"] = quotaNumber(used, "count"), quotaNumber(used, "bytes")
 	if sh.printsAsZooKeeper() {
 		return result{fmt.Sprintf("Output quota for %s %s\nOutput stat for %[1]s %[3]s\n", in.args[0], quota, usage), value}, err
 	}

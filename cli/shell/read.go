@@ -24,10 +24,11 @@ func readCommands() []*command {
 			examples: []string{"/app/config", "--if-exists /app/config"},
 			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, run: runGet,
 			long:      "A newline follows the data. 'read' prints the data as it is.",
-			flagRules: []flagcheck.Rule{flagcheck.When("with JSON or YAML", (*flagcheck.Line).IsStructured).Ignores("base64")},
+			flagRules: []flagcheck.Rule{flagcheck.When("with JSON or YAML", (*flagcheck.Line).IsStructured).Ignores("base64 hex"), flagcheck.With("hex").Ignores("base64")},
 			flags: func(f *pflag.FlagSet) {
 				readFlags(f)
 				f.BoolP("base64", "b", false, "print the data in base64")
+				f.BoolP("hex", "x", false, "print the data as a hex dump")
 				f.Bool(ifExists, false, "if the znode does not exist, print nothing, and succeed")
 			}},
 		listCommand(),
@@ -113,13 +114,17 @@ func runGet(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	sh.printEvents(events)
 	// Warn here, because package flagcheck sees only this command's flags, and not the shell's --output.
-	if in.bool("base64") && sh.format != console.Text && !sh.bare {
-		_, _ = fmt.Fprintln(sh.Stderr, "warning: --base64 has no effect with JSON or YAML")
+	for _, flag := range []string{"base64", "hex"} {
+		if in.bool(flag) && sh.format != console.Text && !sh.bare {
+			_, _ = fmt.Fprintf(sh.Stderr, "warning: --%s has no effect with JSON or YAML\n", flag)
+		}
 	}
 	text := string(data)
 	switch {
 	case data == nil:
 		text = "null"
+	case in.bool("hex"):
+		text = hexDump(data)
 	case in.bool("base64"):
 		text = base64.StdEncoding.EncodeToString(data)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
+	"github.com/zabkeeper/zabkeeper/internal/settings/quantity"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -20,7 +21,7 @@ very many expire together.`
 type ttlValue int64
 
 func ttlFlag(f *pflag.FlagSet) {
-	f.VarP(new(ttlValue), "ttl", "t", "delete the znode after this `TIME` without children or changes: 5s, 48h, or a number of milliseconds")
+	f.VarP(new(ttlValue), "ttl", "t", "delete the znode after this `TIME` without children or changes: 5s, 7d, or a number of milliseconds")
 }
 
 func (v *ttlValue) Type() string { return "ttl" }
@@ -30,9 +31,9 @@ func (v *ttlValue) String() string { return strconv.FormatInt(int64(*v), 10) }
 func (v *ttlValue) Set(text string) error {
 	milliseconds, err := strconv.ParseInt(text, 0, 64)
 	if err != nil {
-		d, err := time.ParseDuration(text)
+		d, err := quantity.ParseDuration(text)
 		if err != nil {
-			return errors.New("give a time such as 5s or 48h, or a whole number of milliseconds")
+			return errors.New("give a time such as 5s or 7d, or a whole number of milliseconds")
 		}
 		if d%time.Millisecond != 0 { // 500us must not become 0, which means never
 			return errors.New("give a whole number of milliseconds")

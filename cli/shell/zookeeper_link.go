@@ -2,7 +2,6 @@ package shell
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 )
@@ -28,6 +28,8 @@ type link struct {
 	dir, file string // the values of --config and -client-configuration
 	// frameBytesMax is jute.maxbuffer. 0 means the default.
 	frameBytesMax int
+	// tolerated describes the mistakes in the command line that ZooKeeper's shell overlooks.
+	tolerated []string
 }
 
 // The hidden flags to which ZooKeeperFlags translates.
@@ -36,6 +38,8 @@ const (
 	linkDirFlag  = "zkcli-config"
 	linkWaitFlag = "waitforconnection"
 	linkFileFlag = "client-configuration"
+
+	linkToleratedFlag = "zkcli-tolerated"
 )
 
 func (l *link) addFlags(f *pflag.FlagSet) {
@@ -43,7 +47,8 @@ func (l *link) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&l.dir, linkDirFlag, "", "directory with zookeeper-env.sh and java.env")
 	f.StringVar(&l.file, linkFileFlag, "", "file with the properties of ZooKeeper's client")
 	f.BoolVar(&l.waits, linkWaitFlag, false, "wait for servers that refuse connections")
-	for _, name := range []string{linkFlag, linkWaitFlag, linkDirFlag, linkFileFlag} {
+	f.StringArrayVar(&l.tolerated, linkToleratedFlag, nil, "a mistake that reads may overlook")
+	for _, name := range []string{linkFlag, linkWaitFlag, linkDirFlag, linkFileFlag, linkToleratedFlag} {
 		_ = f.MarkHidden(name) // the flag exists
 	}
 }
@@ -122,36 +127,56 @@ func (sh *shell) printsAsZooKeeper() bool { return sh.link.active && sh.format =
 // zooKeeperFrameBytes is the default of jute.maxbuffer.
 const zooKeeperFrameBytes = 1 << 20
 
-// parseAsZooKeeper is command.parse, but also understands the older forms that ZooKeeper's shell still runs.
-func (sh *shell) parseAsZooKeeper(c *command, words []string) (*input, error) {
-	in, err := c.parse(words)
-	if _, wrong := errors.AsType[*usageError](err); wrong && in != nil && len(in.args) == c.maxArgs+1 {
-		err = sh.olderForm(c, in, err)
+// checkTolerated warns of the mistakes that ZooKeeper's shell overlooks, and refuses writes because of them: a mistyped
+// flag may have named the cluster. The words are the single command, if there is one.
+func (sh *shell) checkTolerated(words []string) error {
+	if len(sh.link.tolerated) == 0 {
+		return nil
 	}
-	return in, err
+	mistakes := wording.PrintableLine(strings.Join(sh.link.tolerated, ", "))
+	refusal := fmt.Errorf("%s; correct that, because only commands that read can ignore it", mistakes)
+	if len(words) > 0 && commandNamed(words[0]).changesCluster() {
+		return refusal
+	}
+	sh.refusedFlag = cmp.Or(sh.refusedFlag, refusal)
+	_, _ = fmt.Fprintf(sh.Stderr, "warning: ignored, as in ZooKeeper's shell: %s\n", mistakes)
+	return nil
 }
 
-// olderForm removes the additional argument of an older form from the parsed input. It returns the error tooMany if the
-// arguments are not in an older form.
-func (sh *shell) olderForm(c *command, in *input, tooMany error) error {
-	last := in.args[c.maxArgs]
-	switch {
-	case c.isTrailingVersion(last):
-		_, _ = fmt.Fprintf(sh.Stderr, "warning: %s ignores the version %s in this place, as ZooKeeper's shell does; to check it, write -v %[2]s\n", c.name, last)
-	case c.isTrailingWatch(last):
-		// If ZooKeeper's shell runs a single command, it exits before any event can arrive, so no watch is needed.
-		if sh.mode != oneCommand {
-			// ZooKeeper's shell sets a watch whatever the last word is, even if it is "false".
-			_ = in.flags.Set("watch", "true")
-		}
+// parseAsZooKeeper is command.parse, but also understands the older forms and surplus words that ZooKeeper's shell accepts.
+func (sh *shell) parseAsZooKeeper(c *command, words []string) (*input, error) {
+	in, err := c.parse(words)
+	if in == nil || c.maxArgs < 0 || len(in.args) <= c.maxArgs {
+		return in, err
+	}
+	switch surplus := in.typedArgs[c.maxArgs:]; {
+	case len(surplus) == 1 && c.isTrailingVersion(surplus[0]):
+		_, _ = fmt.Fprintf(sh.Stderr, "warning: %s ignores the version %s in this place, as ZooKeeper's shell does; to check it, write -v %[2]s\n",
+			c.name, surplus[0])
+	case len(surplus) == 1 && c.isTrailingWatch(surplus[0]):
+		sh.watchAsOlderForm(in)
+	// The last two decide what later commands write, and where.
+	case c.mutates, c.name == "connect", c.name == "redo":
+		return in, err
 	default:
-		return tooMany
+		_, _ = fmt.Fprintf(sh.Stderr, "warning: %s ignores the surplus words %q\n", c.name, wording.Excerpt(strings.Join(surplus, " ")))
+		if c.hasOlderWatchForm() {
+			sh.watchAsOlderForm(in)
+		}
 	}
-	in.args = in.args[:c.maxArgs]
-	if in.typed == "" {
-		return tooMany
+	return c.newInput(in.typedArgs[:c.maxArgs], in.flags)
+}
+
+// watchAsOlderForm sets the watch that ZooKeeper's shell sets for any word after the path, even "false". After a single
+// command, that shell exits before any event can arrive, so no watch is needed.
+func (sh *shell) watchAsOlderForm(in *input) {
+	if sh.mode != oneCommand {
+		_ = in.flags.Set("watch", "true") // the flag exists
 	}
-	return nil
+}
+
+func (c *command) hasOlderWatchForm() bool {
+	return slices.Contains([]string{"get", "ls", "stat"}, c.name)
 }
 
 // isTrailingVersion reports whether an additional last argument is a version, as in the older form 'delete /a 3'.
@@ -162,6 +187,5 @@ func (c *command) isTrailingVersion(last string) bool {
 
 // isTrailingWatch reports whether an additional last argument asks for a watch, as in the older form 'get /a true'.
 func (c *command) isTrailingWatch(last string) bool {
-	return slices.Contains([]string{"get", "ls", "stat"}, c.name) &&
-		slices.Contains([]string{"true", "false", "watch", "1"}, strings.ToLower(last))
+	return c.hasOlderWatchForm() && slices.Contains([]string{"true", "false", "watch", "1"}, strings.ToLower(last))
 }

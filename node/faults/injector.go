@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/internal/settings/quantity"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -61,7 +62,7 @@ func Parse(s string) (Faults, error) {
 		default:
 			return Faults{}, fmt.Errorf("%w: %q; write none, drop, or propose:, acknowledge: and commit: with durations, such as propose:10s", ErrFaults, part)
 		}
-		d, err := time.ParseDuration(value)
+		d, err := quantity.ParseDuration(value)
 		if seconds, e := strconv.ParseUint(value, 10, 31); e == nil {
 			d, err = time.Duration(seconds)*time.Second, nil
 		}

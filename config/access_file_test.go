@@ -93,22 +93,14 @@ func TestOldPasswordsInBothFiles(t *testing.T) {
 	}
 }
 
-// TestWhoMayJoinWithAZooCfg: every server that follows the cluster receives all znodes. So by default it needs a token if there are
-// access rules, and if ZooKeeper would have kept its ports for servers closed.
+// TestWhoMayJoinWithAZooCfg: every server that follows the cluster receives all znodes, so by default it needs a token.
 func TestWhoMayJoinWithAZooCfg(t *testing.T) {
 	for more, want := range map[string]bool{
-		"":                                    true,
-		"joinWithoutToken=false":              false,
-		"accessFile=a":                        false,
-		"accessFile=a\njoinWithoutToken=true": true,
-
-		"server.1=zk1:2888:3888":                                  false,
-		"server.1=0.0.0.0:2888:3888":                              false,
-		"server.1=localhost:2888:3888":                            true,
-		"server.1=localhost:2888:3888\nquorumListenOnAllIPs=true": false,
-		"server.1=zk1:2888:3888\njoinWithoutToken=true":           true,
-		"server.1=zk1:2888:3888\nstandaloneEnabled=false":         true,
-		"server.1=zk1:2888:3888\nserver.2=zk2:2888:3888":          true,
+		"":                             false,
+		"joinWithoutToken=true":        true,
+		"server.1=localhost:2888:3888": false,
+		"server.1=zk1:2888:3888\nstandaloneEnabled=false": false,
+		"server.1=zk1:2888:3888\nserver.2=zk2:2888:3888":  false,
 	} {
 		dir := t.TempDir()
 		file := filepath.Join(dir, "zoo.cfg")

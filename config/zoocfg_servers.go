@@ -153,17 +153,3 @@ func (z *zooCfg) finishTable() {
 		z.warn(role.property, "ignored: the server line says participant", "add :observer to the server line")
 	}
 }
-
-// decideWhoMayJoin sets JoinWithoutToken. By default anyone may follow, as in a ZooKeeper ensemble. But a follower gets
-// all znodes, so the default is to require a token in two cases: if there are access rules, and if this is a standalone
-// server that other machines can reach. A standalone ZooKeeper would not open its ports for servers at all.
-func (z *zooCfg) decideWhoMayJoin() {
-	if open, written := z.values["joinWithoutToken"].parsed.(bool); written {
-		z.config.JoinWithoutToken = open
-		return
-	}
-	standalone := len(z.table.Rows) == 1 && z.isOn("standaloneEnabled")
-	reachable := z.config.ListenOnAll || !isLoopback(z.table.Rows[0].Host)
-	needsToken := z.config.AccessFile != "" || standalone && reachable
-	z.config.JoinWithoutToken = !needsToken
-}

@@ -64,8 +64,7 @@ var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zoo
 		{"operators", ownKey, inFileOrFlag, anyTextRule, "this machine", "not in ZooKeeper", handledBy("`operators`")},
 		{"accessFile", ownKey, inFileOrFlag, anyTextRule, "", "not in ZooKeeper", handledBy("`access_file`")},
 		{"replayWatchEvents", ownKey, inFileOrFlag, flagRule, "false", "not in ZooKeeper", sets("replay_watch_events")},
-		{"joinWithoutToken", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper",
-			handledBy("`join_without_token`; the default is false with `accessFile`, and for a standalone server whose line is not on loopback")},
+		{"joinWithoutToken", ownKey, inFileOrFlag, flagRule, "false", "not in ZooKeeper", sets("join_without_token")},
 		{"operatorProof", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper", sets("operator_proof")},
 	})
 

@@ -54,7 +54,7 @@ func TestZooCfgEnsemble(t *testing.T) {
 	c, table, warnings, err := parseZooCfg("zoo.cfg", []byte(ensemble), readerOf(map[string]string{"/data/myid": "1\n"}))
 	require.NoError(t, err)
 	want := Defaults()
-	want.ReconfigEnabled, want.VotersMin, want.JoinWithoutToken = false, 2, true
+	want.ReconfigEnabled, want.VotersMin = false, 2
 	want.ID, want.Data, want.TickTime, want.ClientAddress = 1, "/data", 2500*time.Millisecond, ":2181"
 	want.MaxClientConnections, want.SnapshotsKept, want.SnapshotCount, want.FrameBytesMax = 0, 5, 5000, 4<<20
 	want.SnapshotCountSet = true

@@ -4,6 +4,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // Expire asks the leader to end a session, as if it had timed out. The request is lost if there is no leader.
@@ -14,3 +17,15 @@ func (n *Node) Expire(session uint64) {
 
 // Leads reports whether this server is the leader or a standalone server.
 func (n *Node) Leads() bool { return role.Role(n.engine.Role().Mode).Leads() }
+
+// NameGuests lets the servers with these lines follow this one, so that they can catch up before they become members.
+func (n *Node) NameGuests(future []wire.EnsembleServer) {
+	var members []zab.Member
+	for _, s := range future {
+		members = append(members, zab.Member{ID: zxid.ServerID(s.Number), Address: s.String()})
+	}
+	n.engine.NameGuests(members)
+}
+
+// SetBackupToken lets commands such as 'backup create' follow this server if they have this token. It needs no invitation.
+func (n *Node) SetBackupToken(token replica.Token) { n.engine.SetBackupToken(token) }

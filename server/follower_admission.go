@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
+	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/server/remote"
 )
 
@@ -64,6 +65,7 @@ type admission struct {
 	why       func() string // why a connection has failed; "" if unknown
 	address   string        // where servers of releases before 0.12.0 dial the follower
 	uninvited error         // why the follower has no invitation; some clusters require none
+	hasToken  bool          // the user has given it a token
 }
 
 // await returns nil once a leader has admitted the follower.
@@ -94,6 +96,8 @@ func (a admission) await(ctx context.Context) error {
 		switch {
 		case strings.Contains(why, tokenRefusal) && a.uninvited != nil:
 			return fmt.Errorf("this command could not invite its follower: %w", a.uninvited)
+		case strings.Contains(why, replica.ErrToken.Error()) && a.hasToken:
+			return replica.ErrToken
 		case strings.Contains(why, tokenRefusal), strings.Contains(why, peerlogin.ErrLogin.Error()):
 			return fmt.Errorf("this command cannot follow the cluster: %s", why)
 		case waited >= findLeaderTimeout:

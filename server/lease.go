@@ -22,6 +22,7 @@ import (
 // ephemeral znode, so it leaves nothing in the tree even if this process is killed.
 type lease struct {
 	token    string // empty if the cluster has refused to create an invitation for this user
+	isGiven  bool   // the token comes from the user, and nothing renews it
 	denied   error  // why there is no token
 	connect  client.Dialer
 	cancel   context.CancelFunc
@@ -41,7 +42,7 @@ func (f Flags) startLease(ctx context.Context, cluster remote.Cluster) (*lease, 
 	l := &lease{cancel: cancel, connect: askerOf(cluster).Dial}
 	given, err := f.givenToken()
 	if err != nil || given != "" {
-		l.token = given
+		l.token, l.isGiven = given, true
 		return l, err
 	}
 	var token replica.Token
@@ -123,8 +124,11 @@ func keepInvitation(ctx context.Context, session *client.Client, token replica.T
 
 // explainDenial adds what the user can do about a refused invitation.
 func explainDenial(err error) error {
-	if errors.Is(err, client.ErrNoAuth) {
+	switch {
+	case errors.Is(err, client.ErrNoAuth):
 		return remote.NotOperator(err)
+	case errors.Is(err, client.ErrAuthRequired): // not wrapped, because the usual advice for this error is to use any login
+		return remote.NotOperator(errors.New("the server only serves authenticated clients"))
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
@@ -45,7 +46,8 @@ const (
 // (design note "Members follow the replicas of a StatefulSet").
 type statefulSet struct {
 	name          string
-	url           string
+	url           string // of its scale
+	secretURL     string // of the secret with the token for backups
 	client        http.Client
 	tokenFile     string
 	log           zerolog.Logger
@@ -68,12 +70,13 @@ func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, er
 	if !trusted.AppendCertsFromPEM(authority) {
 		return nil, fmt.Errorf("stateful_set: %s/ca.crt contains no certificate", account)
 	}
+	api, inNamespace := "https://"+net.JoinHostPort(host, cmp.Or(port, "443")), "/namespaces/"+strings.TrimSpace(string(namespace))
 	return &statefulSet{
 		name:      name,
 		log:       log,
 		tokenFile: filepath.Join(account, "token"),
-		url: fmt.Sprintf("https://%s/apis/apps/v1/namespaces/%s/statefulsets/%s/scale", net.JoinHostPort(host, cmp.Or(port, "443")),
-			strings.TrimSpace(string(namespace)), name),
+		url:       api + "/apis/apps/v1" + inNamespace + "/statefulsets/" + name + "/scale",
+		secretURL: api + "/api/v1" + inNamespace + "/secrets/" + name + "-backup-token",
 		client: http.Client{
 			Timeout:   5 * time.Second,
 			Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: trusted}},
@@ -83,26 +86,37 @@ func openStatefulSet(name, account string, log zerolog.Logger) (*statefulSet, er
 
 // scale returns the desired number of pods, and the number that currently exist.
 func (s *statefulSet) scale(ctx context.Context) (wanted, running int, err error) {
+	var scale struct{ Spec, Status struct{ Replicas int } }
+	err = s.request(ctx, http.MethodGet, s.url, nil, &scale)
+	if e, ok := errors.AsType[*apiError](err); ok && (e.status == http.StatusUnauthorized || e.status == http.StatusForbidden) {
+		err = fmt.Errorf("%w; the pod's service account needs permission to get statefulsets/scale", err)
+	}
+	return scale.Spec.Replicas, scale.Status.Replicas, err
+}
+
+// request calls the Kubernetes API, and decodes the response into result. The body is a merge patch, or nil.
+func (s *statefulSet) request(ctx context.Context, method, url string, patch []byte, result any) error {
 	token, err := textfile.Read(s.tokenFile) // Kubernetes replaces it every hour
 	if err != nil {
-		return 0, 0, err
+		return err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url, nil)
+	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(patch))
 	if err != nil {
-		return 0, 0, err
+		return err
 	}
 	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+	if patch != nil {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	}
 	response, err := s.client.Do(request)
 	if err != nil {
-		return 0, 0, err
+		return err
 	}
 	defer response.Body.Close() //nolint:errcheck // read only
 	if response.StatusCode != http.StatusOK {
-		return 0, 0, &apiError{s.url, response.StatusCode}
+		return &apiError{url, response.StatusCode}
 	}
-	var scale struct{ Spec, Status struct{ Replicas int } }
-	err = json.NewDecoder(http.MaxBytesReader(nil, response.Body, 1<<20)).Decode(&scale)
-	return scale.Spec.Replicas, scale.Status.Replicas, err
+	return json.NewDecoder(http.MaxBytesReader(nil, response.Body, 1<<20)).Decode(result)
 }
 
 // apiError is a response of the Kubernetes API with a status other than 200.
@@ -112,11 +126,7 @@ type apiError struct {
 }
 
 func (e *apiError) Error() string {
-	text := fmt.Sprintf("%s: %d %s", e.url, e.status, http.StatusText(e.status))
-	if e.status == http.StatusUnauthorized || e.status == http.StatusForbidden {
-		text += "; the pod's service account needs permission to get statefulsets/scale"
-	}
-	return text
+	return fmt.Sprintf("%s: %d %s", e.url, e.status, http.StatusText(e.status))
 }
 
 // isPermanentAPIError reports whether the API has failed in a way that another request would repeat.
@@ -126,11 +136,12 @@ func isPermanentAPIError(err error) bool {
 }
 
 // followReplicas keeps the cluster's members in line with the number and the names of the pods, until the server ends.
-// It acts only while this server is the leader.
+// It does so only while this server is the leader. Every server also reads the token for backups.
 func (s *statefulSet) followReplicas(n *node.Node, table *config.Table) {
 	if s == nil {
 		return
 	}
+	go s.shareBackupToken(n)
 	var warnings loglimit.Limiter
 	for wait.For(replicasEvery, n.Done()) {
 		if err := s.alignMembers(n, table); err != nil && warnings.Allow() {
@@ -150,6 +161,7 @@ func (s *statefulSet) alignMembers(n *node.Node, table *config.Table) error {
 	if err != nil {
 		return err
 	}
+	n.NameGuests(podLines(table, s.name, replicas))
 	change := membersFor(self, replicas)
 	change.Joining = append(change.Joining, renamedPods(self.Ensemble(), replicas, table, s.name)...)
 	if len(change.Joining)+len(change.Leaving) == 0 {
@@ -197,16 +209,30 @@ func renamedPods(members []wire.EnsembleServer, replicas int, table *config.Tabl
 		return nil // the table does not name pods
 	}
 	for _, m := range members {
-		pod := podRow(last, set, m.Number)
-		if listed := table.Row(m.Number); listed != nil {
-			pod = *listed
-		}
+		pod := rowOfPod(table, set, m.Number)
 		if int(m.Number) <= replicas && pod.Host != m.Host {
 			pod.Observer = m.Observer
 			lines = append(lines, pod.Server().Line())
 		}
 	}
 	return lines
+}
+
+// podLines returns the server lines of the pods that the StatefulSet should have.
+func podLines(table *config.Table, set string, replicas int) (lines []wire.EnsembleServer) {
+	for i := range uint32(min(replicas, podsMax)) {
+		pod := rowOfPod(table, set, i+1)
+		lines = append(lines, *pod.Server())
+	}
+	return lines
+}
+
+// rowOfPod returns a pod's row in the node table, or the row that a later pod gives itself.
+func rowOfPod(table *config.Table, set string, id uint32) config.Row {
+	if listed := table.Row(id); listed != nil {
+		return *listed
+	}
+	return podRow(&table.Rows[len(table.Rows)-1], set, id)
 }
 
 // addPod adds the row of a pod that was created after the node table, and returns its server number. It returns 0 if

@@ -164,6 +164,9 @@ func (f Flags) firstToken(ctx context.Context, c remote.Cluster) (given string, 
 	if given, err = f.givenToken(); err != nil {
 		return "", 0, err
 	}
+	if f.helper { // it has its lease and its number, and the servers know of tokens without an invitation
+		return given, 0, nil
+	}
 	if given == "" {
 		token, err := Invite(ctx, c, time.Hour)
 		if err != nil {

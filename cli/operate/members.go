@@ -117,7 +117,11 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 	var joining []string
 	var last *cluster.ServerSelf
 	for _, address := range addresses {
-		self, err := f.awaitUpToDate(ctx, env, address, 0)
+		self, err := f.awaitUpToDate(ctx, env, address, 0, isRefused)
+		observes := err == nil && !isUpToDate(self)
+		if observes {
+			self, err = f.catchUpAsObserver(ctx, env, self, named)
+		}
 		if err != nil {
 			return console.Exit(console.StatusFailed, err)
 		}
@@ -129,7 +133,7 @@ func (f *memberFlags) add(ctx context.Context, env *cluster.Environment, address
 		if err != nil {
 			return console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", address, err))
 		}
-		if self.Member && self.Voter != f.observer {
+		if self.Member && self.Voter != f.observer && !observes {
 			return console.Exit(console.StatusFailed,
 				fmt.Errorf("server %d at %s is already a member", f.shown(self.Number), address))
 		}
@@ -181,8 +185,9 @@ const (
 )
 
 // awaitUpToDate waits until the server at the given address has joined and caught up. The argument 'number' is the
-// server's number, or 0 if the server has not answered before.
-func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environment, address string, number uint32) (*cluster.ServerSelf, error) {
+// server's number, or 0 if the server has not answered before. If 'orElse' is not nil, it can end the wait earlier.
+func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environment, address string, number uint32,
+	orElse func(*cluster.ServerSelf) bool) (*cluster.ServerSelf, error) {
 	reason := ""
 	announced := false
 	failures := 0
@@ -198,7 +203,7 @@ func (f *memberFlags) awaitUpToDate(ctx context.Context, env *cluster.Environmen
 			return nil, fmt.Errorf("the new server does not answer; start it with 'zabkeeper serve --join': %w", err)
 		case self.Row == "":
 			return nil, fmt.Errorf("%s is a standalone server, without ports for other servers", address)
-		case self.Leader != 0 && self.Phase == "broadcast" && self.Cluster != "":
+		case isUpToDate(self), orElse != nil && orElse(self):
 			return self, nil
 		default:
 			number = self.Number

@@ -127,7 +127,7 @@ func (f *memberFlags) addressLeadsTo(ctx context.Context, member, line *wire.Ens
 func (f *memberFlags) awaitService(ctx context.Context, env *cluster.Environment, address string, member *wire.EnsembleServer) error {
 	explained := false
 	for {
-		self, err := f.awaitUpToDate(ctx, env, address, member.Number)
+		self, err := f.awaitUpToDate(ctx, env, address, member.Number, nil)
 		if err != nil {
 			return err
 		}

@@ -83,7 +83,7 @@ func TestAddSaysWhyItWaits(t *testing.T) {
 	defer cancel()
 	out := &twoLines{end: cancel}
 	f := memberFlags{target: new(cluster.Cluster)}
-	_, err = f.awaitUpToDate(ctx, &cluster.Environment{Streams: console.Streams{Stderr: out}}, l.Addr().String(), 0)
+	_, err = f.awaitUpToDate(ctx, &cluster.Environment{Streams: console.Streams{Stderr: out}}, l.Addr().String(), 0, nil)
 	if err == nil || !strings.Contains(err.Error(), why) || !strings.Contains(out.text.String(), why) {
 		t.Errorf("it printed %q, and returned: %v", out.text.String(), err)
 	}
@@ -108,7 +108,7 @@ func TestWaitOutlastsARestartOfTheNewServer(t *testing.T) {
 	}()
 	env := &cluster.Environment{Streams: console.Streams{Stderr: io.Discard}}
 	f := memberFlags{target: new(cluster.Cluster)}
-	_, err = f.awaitUpToDate(t.Context(), env, l.Addr().String(), 4)
+	_, err = f.awaitUpToDate(t.Context(), env, l.Addr().String(), 4, nil)
 	assert.NoError(t, err)
 }
 

@@ -177,7 +177,7 @@ func (c *Conn) request(payload []byte) (handled bool) {
 	op := pipeline.OpOf(payload)
 	body := payload[wire.RequestHeaderBytes:]
 	r := pipeline.Request{Xid: pipeline.XidOf(payload), Op: op, At: c.in.At()}
-	r.Code = c.client.Check(op)
+	r.Code = c.client.Check(op, body)
 	if r.Code == wire.OK && c.s.opt.Throttle.RefuseWait > 0 && c.waitedTooLong(op) {
 		c.client.Refuse(clientlog.WaitedTooLong, clientlog.Details{})
 		r.Code = wire.ErrThrottledOp

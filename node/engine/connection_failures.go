@@ -93,8 +93,8 @@ func (e *Engine) problemWith(id zxid.ServerID) (why string) {
 // be reached. Only the event loop may call it.
 func (e *Engine) Why() string {
 	core := e.replica.Core()
-	if e.members.removed && core.Serving() {
-		return "this server is not a member of its cluster"
+	if e.Removed() {
+		return roster.NotAMember
 	}
 	if why := cmp.Or(e.whyReplaced(), e.whyOutdated()); why != "" {
 		return why

@@ -226,6 +226,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 	o.Replica.Zab.AtAddress = e.atAddress
 	o.Replica.Zab.Shortcut = e.shortcut
 	o.Replica.MayReconfigure = e.mayReconfigure
+	o.Replica.NameGuests = e.NameGuests
 	o.Replica.ReportPeriod = clock.Millis(e.sweepEvery.Milliseconds())
 	e.replica = replica.New(o.Replica, rec, shared.Current())
 	e.sending.awaits = e.replica.Core().AwaitsSnapshot

@@ -259,7 +259,8 @@ func TestReadOnlyNeedsDataAndMembership(t *testing.T) {
 	standalone := bootMachine(t, vfs.NewMemory(), readOnly, Member{ID: 1, Voter: true})
 	standalone.run(time.Second)
 	standalone.e.opt.Self.ID = 1
-	standalone.e.members.removed, standalone.e.members.servesUntil = true, standalone.now+removedGracePeriod
+	standalone.e.members.removed.Store(true)
+	standalone.e.members.servesUntil = standalone.now + removedGracePeriod
 	standalone.run(removedGracePeriod / 2)
 	if standalone.state.Mode() != state.ReadWrite {
 		t.Errorf("a server that was just removed is in mode %d", standalone.state.Mode())

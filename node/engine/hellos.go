@@ -72,6 +72,7 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 		TableHash:   h.TableHash,
 		TableText:   h.TableText,
 		Row:         h.Row,
+		Removed:     h.Removed,
 		Dialled:     h.Dialled,
 		Address:     h.ServerAddress,
 		Follows:     h.Follows,
@@ -84,6 +85,9 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 		e.state.RLock()
 		hello.Permission = roster.PermissionOf(e.state.Current().Tree, hello.Incarnation, hello.Proof, e.host.WallMs())
 		e.state.RUnlock()
+		if e.hasBackupToken(hello) {
+			hello.Permission = roster.LetIn
+		}
 	}
 	return hello
 }

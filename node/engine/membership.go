@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -8,6 +9,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/node/state"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -21,8 +24,11 @@ type membership struct {
 	sweptAt   time.Duration // when sweepRoster last ran
 
 	member      bool          // this server is in the configuration
-	removed     bool          // it was a member before
+	removed     atomic.Bool   // it was a member before
 	servesUntil time.Duration // a removed server serves its clients until then
+	mustLeave   bool          // it was removed, and has yet to end its link to the leader
+
+	backupInvitation atomic.Pointer[string] // see Engine.SetBackupToken; nil for none
 
 	vote ownVote
 
@@ -69,7 +75,7 @@ func (m *membership) init(e *Engine) {
 	m.committed = core.Configuration()
 	if m.committed != nil {
 		m.member = m.committed.Member(o.Self.ID) != nil
-		m.removed = !m.member && !o.Joining
+		m.removed.Store(!m.member && !o.Joining)
 	}
 	m.roster.roster = roster.New(o.roster())
 	m.roster.change(func(r *roster.Roster) {
@@ -225,13 +231,53 @@ func (e *Engine) noteMembership() {
 		return
 	}
 	m.member = member
-	m.removed = !member
+	m.removed.Store(!member)
+	m.mustLeave = !member
 	if member {
 		return
 	}
 	if e.replica.Core().Role() == zab.Following { // a removed leader steps down
 		m.servesUntil = e.host.Now() + removedGracePeriod
 	}
-	e.opt.Log.Warn().Msg("this server was removed from its cluster: it follows without a vote and serves no clients; " +
+	e.opt.Log.Warn().Msg("this server was removed from its cluster: it gets no more data, and serves no clients; " +
 		"stop it, or add it again with 'zabkeeper node add'")
+}
+
+// Removed reports whether this server knows that it was removed from the members. Any goroutine may call it.
+func (e *Engine) Removed() bool { return e.members.removed.Load() }
+
+// leaveIfRemoved ends a removed server's link to the leader, once its clients have left. The next hello says that it was
+// removed, so the leader decides whether it may follow again (rule removed-server-gets-nothing). It waits until it is up to
+// date, because only then the leader certainly knows of the removal too.
+func (e *Engine) leaveIfRemoved() {
+	core := e.replica.Core()
+	if !e.members.mustLeave || !core.Serving() || e.state.Mode() != state.Closed {
+		return
+	}
+	e.members.mustLeave = false
+	for _, link := range slices.Sorted(maps.Keys(e.serverOfLink)) {
+		e.peers.CloseLink(link)
+		core.LinkDown(link)
+	}
+}
+
+// NameGuests lets the servers in a list of future members follow, so that they can catch up before they are added. It reports
+// whether that is new for one of them. Any goroutine may call it.
+func (e *Engine) NameGuests(future []zab.Member) (isNew bool) {
+	e.members.roster.change(func(r *roster.Roster) { isNew = r.Name(future) })
+	if isNew {
+		e.Post(e.refreshPeers)
+	}
+	return isNew
+}
+
+// SetBackupToken lets every command that has this token follow, and no longer those with an earlier one. Any goroutine may call it.
+func (e *Engine) SetBackupToken(token replica.Token) {
+	e.members.backupInvitation.Store(new(token.Invitation()))
+}
+
+// hasBackupToken reports whether a hello comes from a command with the token of SetBackupToken.
+func (e *Engine) hasBackupToken(h *roster.Hello) bool {
+	invitation := e.members.backupInvitation.Load()
+	return invitation != nil && h.Server >= roster.HelperNumbers && roster.ProvenInvitation(h.Incarnation, h.Proof) == *invitation
 }

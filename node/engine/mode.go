@@ -41,7 +41,7 @@ func (e *Engine) changeMode(mode state.Mode) {
 	}
 	// A write is the cause if this server was removed, or if the old or the new mode is one for a copy. The client of
 	// that write may be connected here, and must get its reply.
-	gracefully := e.members.removed || servesCopy(mode) || servesCopy(e.state.Mode())
+	gracefully := e.Removed() || servesCopy(mode) || servesCopy(e.state.Mode())
 	e.clients.SetMode(mode, gracefully)
 }
 
@@ -76,13 +76,13 @@ func (e *Engine) canServe() bool {
 	if !e.replica.Core().Serving() || e.members.vote.moved {
 		return false
 	}
-	return !e.members.removed || e.host.Now() < e.members.servesUntil
+	return !e.Removed() || e.host.Now() < e.members.servesUntil
 }
 
 // servesReadOnly reports whether to accept read-only clients: there has been no leader for a while, and this
 // server has data and is still a member of its cluster.
 func (e *Engine) servesReadOnly() bool {
-	if e.opt.ReadOnlyAfter <= 0 || e.members.removed || e.whyReplaced() != "" {
+	if e.opt.ReadOnlyAfter <= 0 || e.Removed() || e.whyReplaced() != "" {
 		return false
 	}
 	core := e.replica.Core()

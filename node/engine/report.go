@@ -62,7 +62,7 @@ func (e *Engine) logEvent(event *zab.Event) {
 			logging.text = "not serving yet; a restored cluster waits until all its voters have the data"
 		}
 	}
-	if event.Kind == zab.ServingStarted && (e.members.removed || e.members.vote.moved) {
+	if event.Kind == zab.ServingStarted && (e.Removed() || e.members.vote.moved) {
 		logging.text = "up to date, without a vote and without clients"
 	}
 	repeated := e.leaderLosses.note(event)

@@ -46,6 +46,7 @@ func (p port) String() string {
 const (
 	flagCallsOnly    = 1 << iota // Hello.CallsOnly
 	flagAwaitsReturn             // Hello.awaitsReturn
+	flagRemoved                  // Hello.Removed, since 0.17.0
 )
 
 // Hello is the first message on every connection, in both directions (rule introduce-first).
@@ -69,6 +70,8 @@ type Hello struct {
 	Realms realms.Mode
 	// CallsOnly is the sender's Options.CallsOnly.
 	CallsOnly bool
+	// Removed is set if the server knows that it was removed from the members.
+	Removed bool
 
 	// Address is the remote address.
 	Address string
@@ -111,6 +114,9 @@ func appendHello(dst []byte, h *Hello) []byte {
 	}
 	if h.awaitsReturn {
 		flags |= flagAwaitsReturn
+	}
+	if h.Removed {
+		flags |= flagRemoved
 	}
 	optional := []uint64{uint64(h.Progress), uint64(h.VotesAsOf), uint64(h.Realms), flags}
 	for len(optional) > 0 && optional[len(optional)-1] == 0 {
@@ -178,6 +184,7 @@ func decodeHello(p []byte) (Hello, error) {
 		flags := d.uint(1<<64 - 1) // later versions may use more flags
 		h.CallsOnly = flags&flagCallsOnly != 0
 		h.awaitsReturn = flags&flagAwaitsReturn != 0
+		h.Removed = flags&flagRemoved != 0
 		d.skip(n - 16)
 	}
 	d.end()
@@ -204,6 +211,9 @@ func (t *Transport) hello(p port, refused error) *Hello {
 	}
 	if t.opt.VotesAsOf != nil {
 		h.VotesAsOf = t.opt.VotesAsOf()
+	}
+	if t.opt.Removed != nil {
+		h.Removed = t.opt.Removed()
 	}
 	if t.opt.Realms != nil {
 		h.Realms = t.opt.Realms.Mode()

@@ -67,3 +67,13 @@ func (r *Replica) departedGuests() (paths []string) {
 	r.reaper.missed = missed
 	return paths
 }
+
+// endPermissionsOfMembers deletes the permissions of the guests that have become members. They need none now, and must not
+// find one after their removal (rule removed-server-gets-nothing).
+func (r *Replica) endPermissionsOfMembers() {
+	for path, data := range r.state.Tree.WithPrefix(roster.GuestPrefix) {
+		if r.core.Configuration().Member(roster.GuestNumber(data)) != nil {
+			r.propose(reapTransaction(path))
+		}
+	}
+}

@@ -107,8 +107,11 @@ func (r *Replica) handleEvents(events []zab.Event) {
 			r.serversChanged = true
 		case zab.SyncStarted, zab.BecameFollowing, zab.BecameLeading, zab.EpochChosen, zab.HistoryAdopted,
 			zab.LinkRefused, zab.RenewalStarted, zab.TableDiffers, zab.TableFollowed:
-		case zab.MembersProposed, zab.MembersChanged:
+		case zab.MembersProposed:
 			r.serversChanged = true
+		case zab.MembersChanged:
+			r.serversChanged = true
+			r.reaper.membersChanged = true
 		case zab.LeadershipOffered:
 			r.election.LeaderLeft(e.Epoch)
 			r.offeredTo(e.Server)

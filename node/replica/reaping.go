@@ -29,6 +29,8 @@ type reaper struct {
 	// missed counts, for each guest (a server that follows without being a member), the consecutive scans during which
 	// it was absent. The key is the path of the znode that holds its permission.
 	missed map[string]int
+	// membersChanged is set until this server, as leader, has looked for the permissions of guests that are members now.
+	membersChanged bool
 }
 
 // working reports whether a scan or its removals are in progress.
@@ -54,6 +56,10 @@ func (r *Replica) reap() {
 		reaper.idle = nil
 		reaper.missed = nil
 		return
+	}
+	if reaper.membersChanged {
+		reaper.membersChanged = false
+		r.endPermissionsOfMembers()
 	}
 	if len(reaper.idle) == 0 {
 		r.findIdle()

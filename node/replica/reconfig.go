@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -25,7 +26,7 @@ type Reconfig struct {
 
 // reconfigure executes a client's reconfig, and returns what the caller must still propose. For a refused reconfig,
 // that is a transaction that reports the error to the client. For a request to switch the data format, it is the
-// transaction that does so. Otherwise it is nil.
+// transaction that does so. Otherwise it is nil. If it leaves order.reconfigWaitsUntil set, the caller must try again later instead.
 func (r *Replica) reconfigure(encoded []byte) []byte {
 	var txn tree.Transaction
 	if tree.DecodeTransaction(encoded, &txn) != nil {
@@ -35,6 +36,9 @@ func (r *Replica) reconfigure(encoded []byte) []byte {
 		return r.switchFormat(&txn)
 	}
 	code := r.tryReconfigure(&txn)
+	if code != wire.ErrNewConfigNoQuorum || r.now >= r.order.reconfigWaitsUntil {
+		r.order.reconfigWaitsUntil = 0
+	}
 	if code == wire.OK {
 		return nil
 	}
@@ -80,16 +84,33 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 	if voters := (&zab.Configuration{Members: members}).Voters(); len(voters) < max(1, r.opt.Reconfig.VotersMin) {
 		return wire.ErrBadArguments
 	}
+	denial := r.state.Tree.CheckReconfig(txn, r.opt.Settings)
 	if err := r.core.CheckReconfigure(members); err != nil {
+		if denial == wire.OK && errors.Is(err, zab.ErrReconfigNoQuorum) {
+			r.awaitNewServers(members)
+		}
 		return reconfigCode(err)
 	}
-	if code := r.state.Tree.CheckReconfig(txn, r.opt.Settings); code != wire.OK {
-		return code
+	if denial != wire.OK {
+		return denial
 	}
 	if !alone && r.opt.MayReconfigure != nil && !r.opt.MayReconfigure(current, members) {
 		return wire.ErrBadArguments
 	}
 	return reconfigCode(r.core.Reconfigure(members, txn.Origin, txn.Request))
+}
+
+// newServersTimeout is how long a reconfig waits for servers that it has allowed to follow. A refused server tries again within
+// a second. Later writes wait too, because none may overtake the reconfig.
+const newServersTimeout clock.Millis = 3000
+
+// awaitNewServers lets the servers that a permitted reconfig adds copy the data, and makes the reconfig wait for them
+// (rule a-request-names-a-server). It does so only once for each server. After the timeout they go on copying, and a later
+// reconfig adds them.
+func (r *Replica) awaitNewServers(members []zab.Member) {
+	if r.order.reconfigWaitsUntil == 0 && r.opt.NameGuests != nil && r.opt.NameGuests(members) {
+		r.order.reconfigWaitsUntil = r.now + newServersTimeout
+	}
 }
 
 func reconfigCode(err error) wire.ErrorCode {

@@ -28,6 +28,9 @@ type Options struct {
 	Reconfig     Reconfig
 	// MayReconfigure can refuse the members that a reconfig asks for; nil allows all.
 	MayReconfigure func(current, next []zab.Member) bool
+	// NameGuests gets the members that a permitted reconfig asks for, if their quorum is not up to date. It reports whether that
+	// has allowed a connected server to follow. It may be nil.
+	NameGuests func(future []zab.Member) bool
 	// Priority is this server's priority for leadership. A leader with a lower priority transfers its leadership to
 	// this server.
 	Priority uint8
@@ -148,6 +151,7 @@ func New(o Options, rec zab.Recovered, state *State) *Replica {
 		}),
 		state:          state,
 		serversChanged: true,
+		reaper:         reaper{membersChanged: true},
 		preferred:      make(map[zxid.ServerID]*preferred),
 		outbox:         outbox{interrupted: true},
 	}

@@ -254,8 +254,8 @@ func (s *server) clientOptions() clients.Options {
 
 func (s *server) core() *zab.Core { return s.engine.Replica().Core() }
 
-// upToDate reports whether the server is part of a working cluster. That is also true for a server
-// that was removed from the membership, although it serves no clients.
+// upToDate reports whether the server is part of a working cluster. That is also true for a removed
+// server that was invited again, although it serves no clients.
 func (s *server) upToDate() bool { return s.up && s.core().Serving() }
 
 func (s *server) serving() bool { return s.up && s.state.Mode() == state.ReadWrite }

@@ -102,6 +102,7 @@ func hello(o *server, how connectionKind) peer.Hello {
 	}
 	return peer.Hello{
 		VotesAsOf:   votesAsOf,
+		Removed:     o.engine.Removed(),
 		Cluster:     o.disk.Identity().ClusterID,
 		Server:      o.id,
 		Incarnation: zab.Incarnation(o.identity()),

@@ -18,11 +18,22 @@ spec:
       app.kubernetes.io/instance: zabkeeper
 ---
 # Source: zabkeeper/templates/account.yaml
-# The servers may read the number of replicas, and nothing else.
+# The servers may read the number of replicas, and keep the token for backups in one secret.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: zabkeeper
+  namespace: default
+  labels:
+    app.kubernetes.io/instance: zabkeeper
+    app.kubernetes.io/name: zabkeeper
+---
+# Source: zabkeeper/templates/token.yaml
+# The first server writes the key 'token', with which a backup may copy the data. It is not rendered, so upgrades keep it.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: zabkeeper-backup-token
   namespace: default
   labels:
     app.kubernetes.io/instance: zabkeeper
@@ -50,7 +61,6 @@ data:
     http_address = ":7000"
     listen_on_all = true
     stateful_set = "zabkeeper" # the members follow its number of replicas
-    join_without_token = true # for pods of later replicas, and of backups
     max_client_connections = 0 # behind a sidecar or a load balancer, all clients have one address
 ---
 # Source: zabkeeper/templates/account.yaml
@@ -67,6 +77,10 @@ rules:
     resources: [statefulsets/scale]
     resourceNames: [zabkeeper]
     verbs: [get]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [zabkeeper-backup-token]
+    verbs: [get, patch]
 ---
 # Source: zabkeeper/templates/account.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -131,9 +131,15 @@ func TestBackupRenewsItsInvitation(t *testing.T) {
 	}
 }
 
+// TestBackupAsksForALogin, unless it has admin rights without one.
 func TestBackupAsksForALogin(t *testing.T) {
 	t.Parallel()
-	c := processes.NewWith(t, 1, "enforce_auth = [\"sasl\"]\nsasl.users = {backup = \"pw\"}\n")
+	const logins = "enforce_auth = [\"sasl\"]\nsasl = {users = {backup = \"pw\"}, super_users = [\"backup\"]}\n"
+	local := processes.NewWith(t, 1, logins)
+	processes.Must(t, processes.Binary, "backup", "create", t.TempDir(), local.Addresses()[0])
+	require.NotContains(t, local.Servers[0].ReadLog(), "only clients that have logged in")
+
+	c := processes.NewWith(t, 1, "operators = []\n"+logins) // as from another machine
 	create := []string{"backup", "create", t.TempDir(), c.Addresses()[0]}
 	_, err := processes.Run(create...)
 	require.ErrorContains(t, err, "--auth")

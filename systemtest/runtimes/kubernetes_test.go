@@ -72,7 +72,17 @@ func TestKubernetesUpgrade(t *testing.T) {
 	const image = "kubectl get pod zabkeeper-0 -o jsonpath={.spec.containers[0].image}"
 	before := r.run(image)
 	r.step("the upgrade from " + before)
-	r.upgrade("")
+	r.run("helm upgrade zabkeeper " + chart + " --reuse-values")
+	for pod := 2; pod >= 0; pod-- {
+		r.backUp()
+		r.await(fmt.Sprintf("kubectl get pod zabkeeper-%d -o jsonpath={.spec.containers[0].image} | grep -vxF %s", pod, before))
+	}
+	r.settle()
+	const token = "kubectl get secret zabkeeper-backup-token -o jsonpath={.data.token}"
+	made := r.run(token)
+	require.NotEmpty(t, made)
+	r.upgrade("--set backup.keep=24")
+	require.Equal(t, made, r.run(token), "an upgrade keeps the token")
 	require.NotEqual(t, before, r.run(image))
 	r.run("kubectl get cronjob zabkeeper-restore")
 
@@ -87,6 +97,14 @@ func TestKubernetesUpgrade(t *testing.T) {
 
 	r.step("a backup without a login")
 	r.backUp()
+	r.step("a backup without the token")
+	r.run(`kubectl create job --from cronjob/zabkeeper-backup stranger --dry-run=client -o yaml | sed s/ZABKEEPER_TOKEN/UNUSED/ | kubectl create -f -`)
+	r.await("kubectl logs job/stranger | grep 'could not invite'")
+	r.run("kubectl delete job stranger")
+
+	r.step("a pod that no node table lists")
+	r.run("kubectl scale statefulset zabkeeper --replicas 4")
+	r.settle()
 	r.check(writer)
 }
 

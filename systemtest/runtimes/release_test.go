@@ -150,6 +150,7 @@ func (r *release) backUp() {
 	r.run(fromManual(r.t, "kubernetes-backups.md", "cronjob/zabkeeper-backup"))
 	r.run("kubectl wait --for condition=Complete job/backup-now --timeout 5m")
 	require.NotContains(r.t, r.run("kubectl logs job/backup-now"), "denied")
+	r.run("kubectl delete job backup-now")
 }
 
 func (r *release) restore() {

@@ -2,12 +2,17 @@ package upgrades_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
+	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -23,7 +28,7 @@ func TestEarlierCommandsFindServersWithZooCfg(t *testing.T) {
 		require.NoError(t, err)
 		return out
 	}
-	cluster := classicEnsemble(t)
+	cluster := classicEnsemble(t, processes.Binary, "")
 	asked := cluster.Followers()[0].Client
 	findsAll := func() {
 		t.Helper()
@@ -60,18 +65,50 @@ func TestEarlierCommandsFindServersWithZooCfg(t *testing.T) {
 	findsAll()
 }
 
-// classicEnsemble starts three servers whose server lines have no ports for clients.
-func classicEnsemble(t *testing.T) *processes.Cluster {
+// classicEnsemble starts three servers of a program, with further settings. Their server lines have no ports for clients.
+func classicEnsemble(t *testing.T, program, settings string) *processes.Cluster {
 	t.Helper()
 	c := processes.Empty(t)
+	c.Program = program
 	for i, spec := range processes.Loopback(t, 3) {
 		c.Add(i+1, spec)
 	}
 	for _, s := range c.Servers {
 		c.WriteZooCfg(s, fmt.Sprintf("tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=%s\nclientPort=%d\nclientPortAddress=%s\n%s",
-			s.Data, s.Ports[2], s.Host, processes.ServerLines(c.Servers...)))
+			s.Data, s.Ports[2], s.Host, settings+processes.ServerLines(c.Servers...)))
 	}
 	c.StartAll()
 	c.AwaitLeader()
 	return c
+}
+
+// TestUpgradeWithZooCfg upgrades an ensemble that requires logins, under writes. After each restart, root's backup without a login
+// has the latest write. At the end, the ports for servers are closed.
+func TestUpgradeWithZooCfg(t *testing.T) {
+	t.Parallel()
+	jaas := filepath.Join(t.TempDir(), "jaas.conf")
+	require.NoError(t, os.WriteFile(jaas, []byte(`Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_app="pw"; };`), 0o600))
+	cluster := classicEnsemble(t, releases.Program(t, releases.Last(t)), "sessionRequireClientSASLAuth=true\njava.security.auth.login.config="+jaas+"\n")
+	connect := func() *client.Client {
+		return processes.Connect(t, client.Options{Servers: cluster.Addresses(), SASL: &client.SASL{User: "app", Password: "pw"}})
+	}
+	writer := writes.Start(t, connect(), "/write-", 20*time.Millisecond)
+	local := cluster.Servers[0]
+	cluster.Program = processes.Binary
+	for _, s := range cluster.Servers {
+		cluster.Restart(s)
+		writer.Await(2)
+		written, folder := writer.Acknowledged(), t.TempDir()
+		processes.Must(t, processes.Binary, "backup", "create", folder, local.Client)
+		shown, err := processes.Run("backup", "show", folder)
+		require.NoError(t, err)
+		require.Contains(t, shown, written[len(written)-1])
+	}
+	require.NoError(t, writer.Err())
+	writer.Check(connect())
+
+	local.Env = []string{"ZABKEEPER_TOKEN=" + strings.Repeat("0", 32)} // so that it does not invite itself
+	out, err := local.Cmd(processes.Binary, "backup", "create", t.TempDir(), local.Client).CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "the token is not valid")
 }

@@ -30,13 +30,12 @@ func (o installedObject) Get(context.Context, string, metav1.GetOptions, ...stri
 	return &unstructured.Unstructured{Object: o.fields}, nil
 }
 
-// upgradeThreePods renders an upgrade of three pods without TLS, which have settings in their ConfigMap and in a secret.
+// upgradeThreePods renders an upgrade of three pods without TLS, which have settings in their values and in a secret.
 func upgradeThreePods(t *testing.T, settings, secret, values string) error {
 	t.Helper()
 	pod := map[string]any{"containers": []any{map[string]any{"args": []any{"serve"}}}}
 	running := installed{
 		"StatefulSet": {"spec": map[string]any{"replicas": 3, "template": map[string]any{"spec": pod}}},
-		"ConfigMap":   {"data": map[string]any{"server.toml": settings}},
 		"Secret":      {"data": map[string]any{"server.toml": base64.StdEncoding.EncodeToString([]byte(secret))}},
 	}
 	set := map[string]any{"settings": settings}
@@ -52,7 +51,7 @@ func upgradeThreePods(t *testing.T, settings, secret, values string) error {
 }
 
 func TestChartRefusesUpgradesThatWouldStall(t *testing.T) {
-	const unified, tokens, password = "tls.unified = true\nserver_tls.unified = true", "join_without_token = false", "super_digest = 'super:a'"
+	const unified, password = "tls.unified = true\nserver_tls.unified = true", "super_digest = 'super:a'"
 	for _, test := range []struct{ settings, secret, values, refusal string }{
 		{values: "tls.secret=tls", refusal: "do not use TLS yet"},
 		{secret: password, values: "tls.secret=tls", refusal: "do not use TLS yet"},
@@ -61,9 +60,6 @@ func TestChartRefusesUpgradesThatWouldStall(t *testing.T) {
 		{settings: "[tls]\nciphers = []\n\n[server_tls]\nunified = true", values: "tls.secret=tls", refusal: "do not use TLS yet"},
 		{settings: "tls = {unified = true}\n[server_tls]\nciphers = []\n\nunified = true", values: "tls.secret=tls"},
 		{secret: unified, values: "tls.secret=tls"},
-		{settings: tokens, values: "replicas=5", refusal: "cannot grow"},
-		{secret: tokens, values: "replicas=5", refusal: "cannot grow"},
-		{settings: tokens, values: "replicas=3"},
 		{secret: password, values: "replicas=5"},
 	} {
 		err := upgradeThreePods(t, test.settings, test.secret, test.values)

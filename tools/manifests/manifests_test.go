@@ -55,6 +55,7 @@ const kubernetes = "../../packaging/kubernetes"
 type release struct {
 	set                    appsv1.StatefulSet
 	settings               corev1.ConfigMap
+	token                  corev1.Secret
 	services               []corev1.Service
 	budget                 policyv1.PodDisruptionBudget
 	account                corev1.ServiceAccount
@@ -140,6 +141,8 @@ func read(t *testing.T, text string) (r release) {
 			into = &r.settings
 		case "policy/v1 PodDisruptionBudget":
 			into = &r.budget
+		case "v1 Secret":
+			into = &r.token
 		case "v1 Service":
 			r.services = append(r.services, corev1.Service{})
 			into = &r.services[len(r.services)-1]
@@ -202,6 +205,19 @@ func TestChart(t *testing.T) {
 			t.Errorf("ServiceMonitor: %v", r.monitored)
 		}
 	}
+}
+
+// TestBackupToken: the servers may write the secret from which the job takes its token, and rendering puts nothing into it.
+func TestBackupToken(t *testing.T) {
+	values := []string{"backup.enabled=true", "backup.claim=backups", "backup.env[0].name=A"}
+	require.Equal(t, render(t, values...), render(t, values...))
+	r := read(t, render(t, values...))
+	require.Empty(t, r.token.Data)
+	require.Equal(t, []string{r.token.Name}, r.role.Rules[1].ResourceNames)
+	env := r.backup.Spec.JobTemplate.Spec.Template.Spec.Containers[0].Env
+	require.Len(t, env, 2)
+	require.Equal(t, r.token.Name, env[0].ValueFrom.SecretKeyRef.Name)
+	require.NotContains(t, r.settings.Data["server.toml"], "join_without_token")
 }
 
 // TestClusterSpecificValues checks the values that adapt the pods to a particular Kubernetes cluster.

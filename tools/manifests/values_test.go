@@ -154,11 +154,11 @@ func TestWrongValues(t *testing.T) {
 }
 
 func TestSettingsOverrideTheChart(t *testing.T) {
-	r := read(t, render(t, "settings=join_without_token = false\nmax_client_connections=10\n[sasl.users]\ndata = \"secret\""))
+	r := read(t, render(t, "settings=listen_on_all = false\nmax_client_connections=10\n[sasl.users]\ndata = \"secret\""))
 	file := filepath.Join(t.TempDir(), "server.toml")
 	require.NoError(t, os.WriteFile(file, []byte(r.settings.Data["server.toml"]), 0o600))
 	c, err := config.Load(file)
-	if err != nil || c.JoinWithoutToken || c.MaxClientConnections != 10 || c.Data != "/data/zabkeeper" {
+	if err != nil || c.ListenOnAll || c.MaxClientConnections != 10 || c.Data != "/data/zabkeeper" {
 		t.Errorf("got %+v, %v", c, err)
 	}
 }

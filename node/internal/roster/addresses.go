@@ -56,6 +56,8 @@ type addresses struct {
 	// edited is its row in the file of this server's node table, if an operator has changed its address there since
 	// this server started.
 	edited parsedLine
+	// named is the line under which a guest is about to become a member; see Roster.Name.
+	named parsedLine
 	// announced is the line that the server gives for itself. It may be dialed, but proves nothing.
 	announced parsedLine
 	// replies says which data directory has answered at which address, the oldest first.
@@ -246,6 +248,9 @@ func (r *Roster) Contacts() []Contact {
 		case contacts.index(id) >= 0:
 		case pass.CallsOnly:
 			contacts = append(contacts, Contact{ID: id})
+		case r.servers[id].named.valid:
+			contacts.add(id, placeOf(&r.servers[id].named.server))
+			contacts.add(id, placeOf(&pass.At))
 		default:
 			contacts = append(contacts, Contact{ID: id, Places: []Place{placeOf(&pass.At)}})
 		}

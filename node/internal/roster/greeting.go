@@ -24,6 +24,8 @@ type Hello struct {
 	TableHash uint64
 	TableText string
 	Row       string // its line in /zookeeper/config
+	// Removed is set if the sender knows that it was removed from the members.
+	Removed bool
 
 	// Dialled is set if this server made the connection, to an address that it knows.
 	Dialled bool
@@ -144,6 +146,9 @@ func (r *Roster) noteRefusal(c *caller, err error) {
 	}
 	if replaced, ok := errors.AsType[*ReplacedError](err); ok {
 		c.record.replaced = replacedMachine{directory: c.Incarnation, refusal: replaced}
+	}
+	if _, ok := errors.AsType[*UninvitedError](err); ok && c.holdsPass() {
+		c.record.pass.Incarnation = zab.Incarnation{} // a removed server must not get it back by a restart
 	}
 }
 
@@ -298,7 +303,7 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 	case listed == nil && c.isEarlierWithoutToken():
 		return nil, errEarlierWithoutToken
 	case !c.Follows: // the pass is only for elections
-	case listed != nil && len(c.Proof) == 0:
+	case listed != nil && len(c.Proof) == 0 && !c.Removed:
 		return nil, c.wrongAddress()
 	default:
 		return nil, &UninvitedError{Hello: c.Hello}
@@ -312,13 +317,19 @@ func (r *Roster) mayFollow(c *caller) bool {
 	// A command opens a connection to every server to receive its election messages. Such a connection must not give it
 	// a Pass for the data. If it did, every server would keep a Pass, and a later leader would honor it after the
 	// permission was revoked.
-	if r.opt.Open || c.Permission == LetIn && !c.Receives {
+	if c.Permission == LetIn && !c.Receives || c.addresses.answersAsNamed(c.Incarnation) {
 		return true
 	}
-	if c.Incarnation != (zab.Incarnation{}) && c.Incarnation == c.record.pass.Incarnation {
-		return true
+	listed := c.addresses.listed != nil && c.addresses.verified(c.Incarnation)
+	if c.Removed { // only an edit of the node table asks for it again (rule removed-server-gets-nothing)
+		return listed && !c.addresses.listedWasInForce
 	}
-	return c.addresses.listed != nil && c.addresses.verified(c.Incarnation)
+	return r.opt.Open || c.holdsPass() || listed
+}
+
+// holdsPass reports whether this server has already allowed the caller's data directory to follow.
+func (c *caller) holdsPass() bool {
+	return c.Incarnation != (zab.Incarnation{}) && c.Incarnation == c.record.pass.Incarnation
 }
 
 // YieldsTo reports whether this server must stop, because a server of its node table that it has dialled belongs to

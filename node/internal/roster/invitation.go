@@ -52,19 +52,26 @@ func PermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs int64)
 	if t.Lives(GuestPath(inc), wallMs) {
 		return LetIn
 	}
-	if len(proof) != ed25519.PublicKeySize+ed25519.SignatureSize {
-		return Uninvited
-	}
-	public := proof[:ed25519.PublicKeySize]
-	signature := proof[ed25519.PublicKeySize:]
-	invitation := InvitationPath(public)
-	if !t.Lives(invitation, wallMs) || !ed25519.Verify(public, inc[:], signature) {
+	invitation := ProvenInvitation(inc, proof)
+	if invitation == "" || !t.Lives(invitation, wallMs) {
 		return Uninvited
 	}
 	if t.IsEphemeral(invitation) {
 		return LetIn
 	}
 	return Invited
+}
+
+// ProvenInvitation returns the InvitationPath of the token with which a data directory has made its proof; "" for a wrong proof.
+func ProvenInvitation(inc zab.Incarnation, proof []byte) string {
+	if len(proof) != ed25519.PublicKeySize+ed25519.SignatureSize {
+		return ""
+	}
+	public, signature := proof[:ed25519.PublicKeySize], proof[ed25519.PublicKeySize:]
+	if !ed25519.Verify(public, inc[:], signature) {
+		return ""
+	}
+	return InvitationPath(public)
 }
 
 // Redeem returns the transaction that uses up an invitation for a data directory. If two servers use the same token, the
@@ -112,11 +119,13 @@ func (e *UninvitedError) Error() string {
 	switch {
 	case e.Hello.Permission == Invited:
 		return fmt.Sprintf("server %d has a valid token, and may follow as soon as the cluster has stored that", id)
+	case e.Hello.Removed:
+		return fmt.Sprintf("server %d is no longer a member; stop it, or add it with 'zabkeeper node add'", id)
 	case len(e.Hello.Proof) > 0:
 		return fmt.Sprintf("server %d is not a member: %v", id, ErrToken)
 	case e.Hello.TableHash != 0:
-		return fmt.Sprintf("server %d is not in this server's node table: add it and restart this server, or start server %d "+
-			"with --join and a token from 'zabkeeper node invite'", id, id)
+		return fmt.Sprintf("server %d%s: add it and restart this server, or add it with reconfig or 'zabkeeper node add'",
+			id, NotInTable)
 	}
 	return fmt.Sprintf("server %d is not a member and has no token; start it with --join and a token from "+
 		"'zabkeeper node invite'", id)

@@ -43,4 +43,7 @@ func (s *server) apply(e event) {
 	if !s.relation.hasPass() {
 		s.pass = Pass{}
 	}
+	if s.relation != Guest {
+		s.named = parsedLine{}
+	}
 }

@@ -157,7 +157,7 @@ func (r *Roster) recordUnlessFull(id zxid.ServerID) *server {
 func (r *Roster) numbers() []zxid.ServerID { return slices.Sorted(maps.Keys(r.servers)) }
 
 // Configure tells the roster the committed configuration, which may be nil, and the configurations in force. A removed
-// member that is still connected becomes a guest.
+// member that is still connected becomes a guest, so that it can learn of its removal.
 func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configuration, connected func(zxid.ServerID) bool) {
 	if committed != nil {
 		r.cluster = committed.Cluster
@@ -309,7 +309,7 @@ func (r *Roster) RevokePass(id zxid.ServerID) {
 	switch {
 	case s.relation == Member:
 	case s.listed != nil:
-		*s = server{addresses: addresses{listed: s.listed}}
+		*s = server{addresses: addresses{listed: s.listed, listedWasInForce: s.listedWasInForce}}
 	default:
 		delete(r.servers, id)
 	}

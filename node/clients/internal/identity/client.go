@@ -83,19 +83,19 @@ func (c *Client) Require(need auth.Need) *auth.RefusalError {
 // LoggedIn reports whether the client has all logins that the server demands.
 func (c *Client) LoggedIn() bool { return c.admitted || c.May(auth.UseTree) }
 
-// Check returns the error with which a request is refused before its body is read, or wire.OK.
-func (c *Client) Check(op wire.OpCode) wire.ErrorCode {
+// Check returns the error with which a request is refused before its body is checked, or wire.OK.
+func (c *Client) Check(op wire.OpCode, body []byte) wire.ErrorCode {
 	if c.admitted && !c.hidden && !c.readOnly {
 		return wire.OK
 	}
-	return c.checkRestricted(op)
+	return c.checkRestricted(op, body)
 }
 
-func (c *Client) checkRestricted(op wire.OpCode) wire.ErrorCode {
+func (c *Client) checkRestricted(op wire.OpCode, body []byte) wire.ErrorCode {
 	if op == wire.OpAuth || op == wire.OpSASL {
 		return wire.OK
 	}
-	if !c.admitted && c.Require(auth.UseTree) != nil {
+	if !c.admitted && !c.invitesItself(op, body) && c.Require(auth.UseTree) != nil {
 		return wire.ErrSessionClosedRequireSASLAuth
 	}
 	alwaysAllowed := op == wire.OpPing || op == wire.OpCloseSession
@@ -106,6 +106,22 @@ func (c *Client) checkRestricted(op wire.OpCode) wire.ErrorCode {
 		return wire.ErrNotReadOnly
 	}
 	return wire.OK
+}
+
+// invitesItself reports whether an operator's command needs this request to keep an invitation, as 'backup create' does. Admin
+// rights suffice for that, also where clients must log in.
+func (c *Client) invitesItself(op wire.OpCode, body []byte) bool {
+	switch op {
+	case wire.OpCreate2, wire.OpExists, wire.OpGetData:
+		r := wire.NewReader(body)
+		if path := string(r.Buffer()); path != wire.PathExtensions && !strings.HasPrefix(path, tree.PathInvitations) {
+			return false
+		}
+	case wire.OpSetReplyLimit, wire.OpSetWatches, wire.OpSetWatches2, wire.OpPing, wire.OpCloseSession:
+	default:
+		return false
+	}
+	return c.command && c.May(auth.Manage)
 }
 
 // refusedReadOnly reports whether a server without a leader refuses this operation.

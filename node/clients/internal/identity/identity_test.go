@@ -19,18 +19,18 @@ func login(user string) []byte {
 
 func TestCheckFollowsLoginsAndTheMode(t *testing.T) {
 	who := identitytest.NewServer(t, auth.Options{Enforce: []string{"digest"}}).Client()
-	require.Equal(t, wire.ErrSessionClosedRequireSASLAuth, who.Check(wire.OpGetData))
-	require.Equal(t, wire.OK, who.Check(wire.OpAuth))
+	require.Equal(t, wire.ErrSessionClosedRequireSASLAuth, who.Check(wire.OpGetData, nil))
+	require.Equal(t, wire.OK, who.Check(wire.OpAuth, nil))
 	who.Authenticate(login("app"))
-	require.Equal(t, wire.OK, who.Check(wire.OpSetData))
+	require.Equal(t, wire.OK, who.Check(wire.OpSetData, nil))
 
 	who.Introduce(false, state.ReadOnly)
-	require.Equal(t, wire.OK, who.Check(wire.OpGetData))
-	require.Equal(t, wire.ErrNotReadOnly, who.Check(wire.OpSetData))
+	require.Equal(t, wire.OK, who.Check(wire.OpGetData, nil))
+	require.Equal(t, wire.ErrNotReadOnly, who.Check(wire.OpSetData, nil))
 
 	who.Introduce(true, state.Hidden)
-	require.Equal(t, wire.OK, who.Check(wire.OpPing))
-	require.Equal(t, wire.ErrNoAuth, who.Check(wire.OpGetData), "saying that it is a command makes no client an operator")
+	require.Equal(t, wire.OK, who.Check(wire.OpPing, nil))
+	require.Equal(t, wire.ErrNoAuth, who.Check(wire.OpGetData, nil), "saying that it is a command makes no client an operator")
 }
 
 func TestAFailedLoginAddsNothingAndIsCounted(t *testing.T) {

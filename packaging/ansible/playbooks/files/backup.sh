@@ -53,6 +53,7 @@ logs_in() {
     sed -z -n 's/^ZABKEEPER_AUTH=//p' "$process/environ"
     sed -z -n 's/^--auth=//p; /^--auth$/{n;p}' "$process/cmdline"
   } | tr '\0' '\n' | tail -n 1)
+  [ -n "$ZABKEEPER_AUTH" ] || return 0 # root's backup needs none
   export ZABKEEPER_AUTH
   said=$(zabkeeper cli sync / 2>&1) && return
   ! echo "$said" | grep -E 'log in|login|authentic|password' >&2

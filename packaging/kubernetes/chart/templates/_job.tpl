@@ -1,8 +1,10 @@
-{{- /* The pod of a backup or a restore. It takes the "chart", the container's "name", and the command's "args" before the servers. */ -}}
+{{- /* The pod of a backup or a restore. It takes the "chart", the container's "name", the command's "args" before the servers,
+and may get "env" besides that of the values. */ -}}
 {{- define "zabkeeper.jobPod" -}}
 {{- $chart := .chart }}
 {{- $name := .name }}
 {{- $args := .args }}
+{{- $env := .env | default list }}
 {{- $tls := include "zabkeeper.tlsSecret" $chart }}
 {{- /* These names also resolve while the pods are not ready, as during a restore. */}}
 {{- $servers := list }}
@@ -26,7 +28,7 @@ spec:
     - name: {{ $name }}
       {{- include "zabkeeper.container" $chart | nindent 6 }}
       args: {{- append $args (join "," $servers) | toYaml | nindent 8 }}
-      {{- with .env }}
+      {{- with concat $env (.env | default list) }}
       env: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- with .envFrom }}

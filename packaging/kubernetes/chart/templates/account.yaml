@@ -1,4 +1,4 @@
-# The servers may read the number of replicas, and nothing else.
+# The servers may read the number of replicas, and keep the token for backups in one secret.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -15,6 +15,10 @@ rules:
     resources: [statefulsets/scale]
     resourceNames: [{{ .Release.Name }}]
     verbs: [get]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ .Release.Name }}-backup-token]
+    verbs: [get, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

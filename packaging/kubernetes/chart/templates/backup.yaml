@@ -11,6 +11,9 @@
 {{- $args = append $args "--tls=/etc/zabkeeper-tls" }}
 {{- end }}
 {{- $args = append $args (.destination | default "/backups") }}
+{{- /* It is optional, because the servers of an earlier release write no token, and need none. */}}
+{{- $token := dict "secretKeyRef" (dict "name" (print $.Release.Name "-backup-token") "key" "token" "optional" true) }}
+{{- $env := list (dict "name" "ZABKEEPER_TOKEN" "valueFrom" $token) }}
 # A backup needs as much memory as a server, so it runs in a pod of its own.
 apiVersion: batch/v1
 kind: CronJob
@@ -24,6 +27,6 @@ spec:
     spec:
       backoffLimit: 2
       activeDeadlineSeconds: 7200 # or a pod that cannot start would block all later backups
-      template: {{- include "zabkeeper.jobPod" (dict "chart" $ "name" "backup" "args" $args) | nindent 8 }}
+      template: {{- include "zabkeeper.jobPod" (dict "chart" $ "name" "backup" "args" $args "env" $env) | nindent 8 }}
 {{- end }}
 {{- end }}

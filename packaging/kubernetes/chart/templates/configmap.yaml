@@ -7,7 +7,6 @@
   `http_address = ":7000"`
   `listen_on_all = true`
   (printf `stateful_set = "%s" # the members follow its number of replicas` .Release.Name)
-  `join_without_token = true # for pods of later replicas, and of backups`
   `max_client_connections = 0 # behind a sidecar or a load balancer, all clients have one address` }}
 {{- if .Values.settingsSecret }}
 {{- $lines = append $lines `include = "/etc/zabkeeper-secret/server.toml"` }}

@@ -1,0 +1,66 @@
+package roster
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/zab"
+)
+
+// greetFollower returns the error with which a server is refused on leader_port.
+func greetFollower(r *Roster, h Hello) error {
+	h.Follows = true
+	_, err := r.Greet(&h)
+	return err
+}
+
+func TestNamedGuestMustAnswerAtItsAddress(t *testing.T) {
+	_, r, _ := rosters()
+	future := []zab.Member{{ID: 4, Address: "d:1:2"}}
+	require.False(t, r.Name(future), "it is not connected")
+
+	guest := Hello{Server: 4, Row: "server.4=0.0.0.0:1:2", Incarnation: zab.Incarnation{4}}
+	_, err := r.Greet(&guest)
+	require.NoError(t, err)
+	require.Error(t, greetFollower(r, guest))
+	require.True(t, r.Name(future))
+	require.False(t, r.Name(future), "a second request does not wait again")
+	contacts := contactList(r.Contacts())
+	require.Equal(t, "d:2", contacts[contacts.index(4)].Places[0].ServerAddress)
+
+	r.Answered(4, guest.Incarnation, "elsewhere:2")
+	r.Answered(4, zab.Incarnation{5}, "d:2")
+	require.Error(t, greetFollower(r, guest))
+	r.Answered(4, guest.Incarnation, "d:2")
+	require.NoError(t, greetFollower(r, guest))
+
+	r.RevokePass(4)
+	r.Answered(4, guest.Incarnation, "d:2")
+	require.Error(t, greetFollower(r, guest), "it has left")
+}
+
+func TestRemovedServerNeedsANewPermission(t *testing.T) {
+	table := []zab.Member{{ID: 1, Voter: true, Address: "a:1:2"}, {ID: 2, Voter: true, Address: "b:1:2"}}
+	without := &zab.Configuration{Cluster: [16]byte{7}, Members: table[:1], Table: 5}
+	removed := Hello{Server: 2, Row: "server.2=b:1:2", Incarnation: zab.Incarnation{2}, Cluster: without.Cluster, Removed: true}
+	start := func(o Options) *Roster {
+		r := New(o)
+		r.Configure(without, []*zab.Configuration{without}, noneConnected)
+		r.Answered(2, removed.Incarnation, "b:2")
+		return r
+	}
+	r := start(Options{Self: 1, Table: table, TableHash: 5, Open: true})
+	unaware := removed
+	unaware.Removed = false
+	require.NoError(t, greetFollower(r, unaware), "it must learn of its removal")
+	require.ErrorContains(t, greetFollower(r, removed), "no longer a member")
+	r.RevokePass(2)
+	r.Answered(2, removed.Incarnation, "b:2")
+	require.ErrorContains(t, greetFollower(r, removed), "no longer a member")
+
+	invited := removed
+	invited.Permission = LetIn
+	require.NoError(t, greetFollower(r, invited))
+	require.NoError(t, greetFollower(start(Options{Self: 1, Table: table, TableHash: 6}), removed), "an edited table lists it")
+}

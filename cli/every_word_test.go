@@ -129,7 +129,7 @@ func TestEveryEmptyArgumentIsRefused(t *testing.T) {
 		if ownArguments(c) != "" || isLenient(command, "") {
 			continue
 		}
-		for _, arg := range []string{"", ":1", "a:1,:2", "a:1/", "a:1/app/", "a:1//app"} {
+		for _, arg := range []string{"", ":1", "a:", "a:1,:2", "a:1/", "a:1/app/", "a:1//app"} {
 			assert.ErrorContains(t, refusalOf(append(command, "a", arg)...), unsetHint, "%s %q", command, arg)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -91,6 +90,21 @@ func TestSignalsCloseTheSession(t *testing.T) {
 	}
 }
 
+func TestSignalClosesTheSessionOfAnImport(t *testing.T) {
+	at := embedded.Start(t)
+	t.Setenv("ZABKEEPER_SERVERS", at)
+	for _, line := range []string{"import", "import --auth digest:anna:secret"} {
+		c := startChild(t, "", strings.Fields(line)...)
+		fmt.Fprintln(c.input, `{"path":"/a"}`)
+		_, err := io.WriteString(c.input, strings.Repeat(" ", 200_000)) // more than the pipe holds, so the import has begun to read
+		require.NoError(t, err)
+		require.True(t, hasSessions(at, 1), line)
+		require.NoError(t, c.Process.Signal(syscall.SIGTERM))
+		c.requireEndBy(t, syscall.SIGTERM)
+		require.True(t, hasSessions(at, 0), line)
+	}
+}
+
 func TestIgnoredHangupStaysIgnored(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	c := startChild(t, "trap '' HUP; ", "cli")
@@ -112,14 +126,14 @@ func TestInputThatTermHasCutIsNotStored(t *testing.T) {
 	runAt(t, at, 0, "", "create /a old")
 	for line, input := range map[string]string{"set /a -": "half", "cli": "set /a half"} {
 		c := startChild(t, "", strings.Fields(line)...)
-		fmt.Fprint(c.input, input)
-		require.Eventually(t, func() bool { return hasSessions(at, 1) }, time.Minute, time.Millisecond)
+		_, err := io.WriteString(c.input, strings.Repeat(" ", 200_000)+input) // more than the pipe holds, so the command has begun to read
+		require.NoError(t, err)
 		require.NoError(t, c.Process.Signal(syscall.SIGTERM))
 		require.NoError(t, c.input.Close())
 		c.requireEndBy(t, syscall.SIGTERM)
 		_, stored, _ := run("", "get", "/a")
 		require.Equal(t, "old\n", stored, line)
-		require.Eventually(t, func() bool { return hasSessions(at, 0) }, time.Minute, time.Millisecond)
+		require.True(t, hasSessions(at, 0), line)
 	}
 }
 

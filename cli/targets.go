@@ -110,7 +110,7 @@ func emptyArgument(arg string) error {
 	switch {
 	case arg == "":
 		return emptyname.Refusal("an argument")
-	case cluster.HasPort(arg):
+	case cluster.HasPort(arg), strings.HasSuffix(arg, ":") && !cluster.IsPath(arg):
 		return emptyname.InAddress(arg)
 	}
 	return nil

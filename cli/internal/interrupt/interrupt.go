@@ -36,6 +36,7 @@ func Catch(ctx context.Context, stderr io.Writer) (_ context.Context, release fu
 	}
 	brokenPipes := make(chan os.Signal, 1)
 	signal.Notify(brokenPipes, syscall.SIGPIPE)
+	Checkpoint() // for a signal that came before the calls of Notify
 	addCatchers(1)
 	caught := make(chan os.Signal)
 	go func() {

@@ -140,7 +140,7 @@ func balance(ctx context.Context, env *cluster.Environment, f balanceFlags) erro
 	if f.encrypt && (o.Dialer == nil || env.Cluster.InheritsTLS()) {
 		return console.Exit(console.StatusUsage, errors.New("--encrypt needs --ca, --cert, --tls, or a --cluster that uses TLS"))
 	}
-	if !f.encrypt && o.Dialer != nil && serversRequireTLS(ctx, &o) {
+	if !f.encrypt && serversRequireTLS(ctx, &o) {
 		return console.Exit(console.StatusUsage, errors.New("the servers require TLS; add --encrypt, "+
 			"which gives every client of this balancer the identity of its certificate"))
 	}
@@ -219,14 +219,29 @@ func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 	for _, b := range o.Servers {
 		servers = append(servers, diagnosis.Server{Number: b.ID, Address: b.Address})
 	}
+	plain := remote.Asker{Dial: resolver.Dial, Timeout: remote.AskTime}
+	if answers := plain.Servers(ctx, servers); anyAnswered(answers) {
+		return !slices.ContainsFunc(answers, func(s diagnosis.Server) bool { return s.Answered() && !demandsTLS(ctx, s) })
+	}
 	encrypted := remote.Asker{Dial: o.Dialer, Timeout: remote.AskTime}
-	if !anyAnswered(encrypted.Servers(ctx, servers)) {
+	return o.Dialer != nil && anyAnswered(encrypted.Servers(ctx, servers))
+}
+
+// demandsTLS reports whether a port that answers plain health checks wants TLS from the balancer's clients, as with
+// 'serve --tls'. The server's word is not enough, because it may have a plain port on loopback, and another one for TLS.
+func demandsTLS(ctx context.Context, s diagnosis.Server) bool {
+	if s.Self == nil || !s.Self.Clients.TLS {
 		return false
 	}
-	// A server with --tls answers plain health checks, and says that its clients need TLS.
-	admitsPlain := func(s diagnosis.Server) bool { return s.Answered() && (s.Self == nil || !s.Self.Clients.TLS) }
-	plain := remote.Asker{Dial: resolver.Dial, Timeout: remote.AskTime}
-	return !slices.ContainsFunc(plain.Servers(ctx, servers), admitsPlain)
+	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
+	defer cancel()
+	nc, err := resolver.Dial(ctx, "tcp", s.Address)
+	if err != nil {
+		return false
+	}
+	defer nc.Close() //nolint:errcheck // nothing is left to send
+	speaks, _ := remote.SpeaksTLS(ctx, nc)
+	return speaks
 }
 
 func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFlags) (balancer.Options, error) {

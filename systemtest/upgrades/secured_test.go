@@ -78,6 +78,9 @@ func TestUpgradeWithTLSFlagAndLogins(t *testing.T) {
 	cluster.Configure(timeouts.Real + logins)
 	restartAll(encrypted)
 	processes.Must(t, processes.Binary, "backup", "verify", backups)
+	out, err := processes.Run("balance", "--server", cluster.Servers[0].Client, "--listen", "127.0.0.1:0")
+	require.Error(t, err)
+	require.Contains(t, out, "add --encrypt")
 	for _, s := range cluster.Servers {
 		reply, err := client.Ask(t.Context(), dialLikeBalancer, s.Client, "dump")
 		require.NoError(t, err)

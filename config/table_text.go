@@ -99,7 +99,7 @@ func (r *Row) line() string {
 // Changes lists how the members of a running cluster differ from the table.
 func (t *Table) Changes(members []wire.EnsembleServer) []Problem {
 	var differences Problems
-	const fixToAdd, fixToKeep = "restart the servers with this table to add it", "add it to this table if it is to stay"
+	const fixToAdd, fixToKeep = "restart the servers with this table to add it", "add it to this table if it is to stay, unless it has joined by command"
 	for i := range t.Rows {
 		r := &t.Rows[i]
 		at := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == r.ID })

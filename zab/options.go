@@ -40,6 +40,9 @@ type Options struct {
 	// TableRewritten is set if the file with the table is updated when the members change. After such a change this table is
 	// outdated, and no longer causes a change of the members.
 	TableRewritten bool
+	// EarlierTables has the servers of the node tables that this server knows, by their hashes. An edited table removes
+	// only members that the previous table listed. If EarlierTables is nil, it removes every member that it lacks.
+	EarlierTables map[uint64][]zxid.ServerID
 	// TableIncomplete is set if the table lacks this server's own address. Such a table causes no change of the members either.
 	TableIncomplete bool
 	// Complete returns the full address of a member. It is needed because the node table may lack the member's port for

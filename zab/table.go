@@ -1,6 +1,7 @@
 package zab
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
@@ -73,6 +74,14 @@ func (c *Core) yieldTo(successors []zxid.ServerID) {
 // SetTable replaces Options.Table and Options.TableHash, as a restart would. A follower reconnects to its leader,
 // because it sends the hash only in follower_info.
 func (c *Core) SetTable(table []Member, hash uint64) {
+	if c.opt.EarlierTables != nil {
+		var listed []zxid.ServerID
+		for _, m := range c.opt.Table {
+			listed = append(listed, m.ID)
+		}
+		c.opt.EarlierTables = maps.Clone(c.opt.EarlierTables) // the caller owns the original
+		c.opt.EarlierTables[c.opt.TableHash] = listed
+	}
 	c.opt.Table = table
 	c.opt.TableHash = hash
 	c.membersAtStart = nil
@@ -102,6 +111,7 @@ func (c *Core) tableSituation() nodetable.Situation {
 	}
 	if c.opt.TableHash != 0 && c.opt.TableHash != cfg.Table { // otherwise, as nearly always, the rows ask for nothing
 		situation.Table.Rows = c.rowsOf(c.opt.Table)
+		situation.Unlisted = c.unlistedMembers(cfg)
 	}
 	if c.opt.TableRewritten && c.membersAtStart != nil {
 		situation.Table.WrittenFor = c.rowsOf(c.membersAtStart)
@@ -130,6 +140,21 @@ func (c *Core) tableSituation() nodetable.Situation {
 		})
 	}
 	return situation
+}
+
+// unlistedMembers returns the members of the committed configuration that the table which it follows
+// is not known to list. A table that is rewritten lists all members, and so does the one with which
+// they have bootstrapped the cluster.
+func (c *Core) unlistedMembers(cfg *Configuration) (ids []zxid.ServerID) {
+	if c.opt.EarlierTables == nil || c.opt.TableRewritten || c.members.committed.at.Counter() == 0 {
+		return nil
+	}
+	for _, m := range cfg.Members {
+		if !slices.Contains(c.opt.EarlierTables[cfg.Table], m.ID) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
 
 // rowsOf returns members with their complete addresses.

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/zab/internal/nodetable"
+	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -86,6 +88,65 @@ func TestTableRemovesServers(t *testing.T) {
 	s := leaderWithEditedTable(t, 1, 2)
 	s.tickOnePing()
 	s.wantMembers("without server 3", 1, 2)
+}
+
+func TestTableRemovesOnlyWhatThePreviousOneListed(t *testing.T) {
+	for name, c := range map[string]struct {
+		previous  []zxid.ServerID
+		rewritten bool
+		noHistory bool
+		want      []zxid.ServerID
+	}{
+		"server 4 has joined by command": {previous: []zxid.ServerID{1, 2, 3}, want: []zxid.ServerID{1, 2, 4}},
+		"the caller keeps no history":    {noHistory: true, want: []zxid.ServerID{1, 2}},
+		"the previous table is unknown":  {want: []zxid.ServerID{1, 2, 3, 4}},
+		"the file has had all members":   {previous: []zxid.ServerID{1, 2, 3}, rewritten: true, want: []zxid.ServerID{1, 2}},
+	} {
+		s := servingLeader(t)
+		s.addGuest(4)
+		s.reconfigure(1, 2, 3, 4)
+		s.acknowledgeFrom(s.Last(), 2, 3, 4)
+		s.members.committed.c.Table = 6
+		s.opt.Table, s.opt.TableHash = members(c.previous...), 6
+		s.opt.EarlierTables, s.opt.TableRewritten = map[uint64][]zxid.ServerID{}, c.rewritten
+		if c.noHistory {
+			s.opt.EarlierTables = nil
+		}
+		s.SetTable(members(1, 2), 7)
+		s.lead.peer(2).table, s.lead.peer(3).table = 7, 7
+		s.tickOnePing()
+		s.wantMembers(name, c.want...)
+		require.EqualValues(t, 7, s.Configuration().Table, name)
+	}
+}
+
+func TestFoundersNeedNoEarlierTable(t *testing.T) {
+	s := leaderWithEditedTable(t, 1, 2)
+	s.opt.EarlierTables = map[uint64][]zxid.ServerID{}
+	s.tickOnePing()
+	s.wantMembers("the members have never changed", 1, 2)
+}
+
+// Without server 3, the only voters with a table are no quorum.
+func TestJoinedVotersNeedNoTable(t *testing.T) {
+	row := func(id zxid.ServerID) nodetable.Row {
+		return nodetable.Row{ID: id, Voter: true, Vote: quorum.Vote{Weight: 1}}
+	}
+	s := nodetable.Situation{
+		Self:      1,
+		Table:     nodetable.Table{Hash: 7, Rows: []nodetable.Row{row(1), row(2)}},
+		Members:   []nodetable.Row{row(1), row(2), row(3), row(4), row(5)},
+		Follows:   6,
+		Unlisted:  []zxid.ServerID{4, 5},
+		Connected: []nodetable.Server{{ID: 1, Table: 7, Votes: true}, {ID: 2, Table: 7, Votes: true}, {ID: 3, Table: 7, Votes: true}},
+	}
+	require.Equal(t, nodetable.Wait, s.Next().Action, "both joined voters are down")
+	s.Connected = append(s.Connected, nodetable.Server{ID: 4, Table: 6, Votes: true})
+	require.Equal(t, nodetable.Wait, s.Next().Action, "server 4 has the old table")
+	s.Connected[3].Table = 0
+	require.Equal(t, []nodetable.Row{row(1), row(2), row(4), row(5)}, s.Next().Rows)
+	s.Table.Rows = append(s.Table.Rows, row(4))
+	require.Equal(t, nodetable.Wait, s.Next().Action, "server 4 has a row, but does not run with the table")
 }
 
 // Two tables that ask for different voters must not take turns: a quorum of the new voters needs the table too.

@@ -284,3 +284,25 @@ func TestEmptiedFirstServerRejoins(t *testing.T) {
 	restartEmpty()
 	require.NotContains(t, run(t, "ls", "--server", c.one.Client, "/"), "kept")
 }
+
+// TestEditKeepsAJoinedServer: one edit deletes the row of server 3, and does not know server 4.
+func TestEditKeepsAJoinedServer(t *testing.T) {
+	t.Parallel()
+	c := newTrio(t)
+	c.foundWithLists()
+	c.spare.serve(c.spare.joinFlags(c.one, "--id=4")...)
+	c.spare.awaitServing()
+	run(t, "node", "add", "--observer", "--server", c.one.Client, c.spare.Client)
+	for i, h := range []*host{c.one, c.two} {
+		h.End(time.Minute)
+		h.serve(fmt.Sprint("--id=", i+1), h.nodesFlag(c.one, c.two))
+		h.awaitServing()
+	}
+	var members string
+	processes.Eventually(t, "the edit removes server 3", func() bool {
+		var err error
+		members, err = processes.Run("get", "--server", c.one.Client, "/zookeeper/config")
+		return err == nil && !strings.Contains(members, "server.3=")
+	})
+	require.Contains(t, members, "server.4=")
+}

@@ -2,6 +2,7 @@ package migration
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
@@ -109,4 +111,21 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 		require.GreaterOrEqual(t, uint32(zxid), uint32(500), "server %d still caches transactions from before the switch", i+1)
 	}
 	return old
+}
+
+// TestIdleZooKeeperGetsNewTransactions: after a hand-over, there may be no client that writes.
+func TestIdleZooKeeperGetsNewTransactions(t *testing.T) {
+	t.Parallel()
+	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
+	for name, lines := range map[string]string{"open": "", "with logins": "sessionRequireClientSASLAuth=true\n"} {
+		t.Run(name, func(t *testing.T) {
+			zk := startIn(t, compatibility.StartZooKeeper, t.TempDir(), processes.FreePorts(t, 1)[0], compatibility.Configuration{Lines: lines})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			require.NoError(t, migration.FlushCaches(ctx, []string{zk.Address}))
+			zxid, err := strconv.ParseUint(processes.Status(zk.Address, "Zxid"), 0, 64)
+			require.NoError(t, err)
+			require.GreaterOrEqual(t, zxid, uint64(500))
+		})
+	}
 }

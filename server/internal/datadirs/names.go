@@ -42,6 +42,7 @@ var kinds = map[string]kind{
 	"joined.nodes":    serversData,
 	"joined.token":    serversData,
 	"listens-at":      serversData,
+	"tables":          serversData,
 	"unused-line":     serversData,
 	"earlier-reading": serversData,
 	"earlier-logins":  serversData,

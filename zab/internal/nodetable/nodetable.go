@@ -56,6 +56,9 @@ type Situation struct {
 	Follows uint64
 	// Unchanged is set if the members have not changed since the cluster was bootstrapped.
 	Unchanged bool
+	// Unlisted are the members that may have joined by command, because the table with the hash Follows is not known
+	// to list them.
+	Unlisted []zxid.ServerID
 
 	// Connected are the leader and its followers; empty on other servers.
 	Connected []Server
@@ -163,20 +166,29 @@ func (s *Situation) quorumHas(table uint64) bool {
 }
 
 // newQuorumHasTable reports whether a quorum of the wanted voters runs with this server's table. A server that becomes a
-// voter gets its vote with the change.
+// voter gets its vote with the change. A member that has joined by command needs no table, because without one it cannot
+// undo the change.
 func (s *Situation) newQuorumHasTable(wanted []Row) bool {
 	return isQuorum(wanted, func(id zxid.ServerID) bool {
 		server := s.server(id)
 		willVote := server.Votes || !s.isVoter(id)
+		if server.Table == 0 && server.Votes && find(s.Table.Rows, id) == nil {
+			return true
+		}
 		return server.Table == s.Table.Hash && willVote
 	})
 }
 
-// Wanted returns the members that the node table asks for. If an earlier release has changed the members since the
+// Wanted returns the members that the node table asks for. Unlisted members stay. If an earlier release has changed the members since the
 // cluster was bootstrapped, it is not known which table they match. In that case the table can only add servers or
 // change their addresses.
 func (s *Situation) Wanted() []Row {
 	wanted := slices.Clone(s.Table.Rows)
+	for _, id := range s.Unlisted {
+		if i, listed := slices.BinarySearchFunc(wanted, id, compareID); !listed {
+			wanted = slices.Insert(wanted, i, *find(s.Members, id))
+		}
+	}
 	if s.Follows != 0 || s.Unchanged || len(s.Members) == 1 {
 		return wanted
 	}

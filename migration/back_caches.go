@@ -3,6 +3,7 @@ package migration
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -22,31 +24,39 @@ const cachedTransactions = 500
 // until each of its servers has cached only those of the ensemble's own epoch. What a server has
 // cached as an observer has wrong zxids, so a follower that caught up from it could lose data.
 func FlushCaches(ctx context.Context, servers []string) error {
-	for {
-		err := commitNothing(ctx, servers)
+	for requests := cachedTransactions; ; {
+		err := commitNothing(ctx, servers, requests)
+		if errors.Is(err, wire.ErrSessionClosedRequireSASLAuth) {
+			requests = 0 // the start and the end of a session are transactions too
+		}
 		behind := lacksTransactions(ctx, servers)
 		if behind == "" {
 			return nil
 		}
-		if !wait.For(10*time.Millisecond, ctx.Done()) {
+		if !wait.For(time.Millisecond, ctx.Done()) {
 			return fmt.Errorf("%s has not applied %d transactions: %w", behind, cachedTransactions, cmp.Or(err, ctx.Err()))
 		}
 	}
 }
 
-// commitNothing opens a session, and checks the root's version many times. ZooKeeper logs such a
-// request even if it refuses it. If it requires a login, only the session's start and end count.
-func commitNothing(ctx context.Context, servers []string) error {
+// commitNothing opens a session, and checks the root's version in the given number of requests.
+// ZooKeeper logs such a request even if an ACL forbids it.
+func commitNothing(ctx context.Context, servers []string, requests int) error {
 	session, err := client.Dial(ctx, client.Options{Servers: servers})
 	if err != nil {
 		return err
 	}
-	var requests sync.WaitGroup
-	for range cachedTransactions {
-		requests.Go(func() { _, _ = session.Multi(ctx, new(client.Ops).Check("/", client.AnyVersion)) })
+	failures := make([]error, requests)
+	var all sync.WaitGroup
+	for i := range requests {
+		all.Go(func() { _, failures[i] = session.Multi(ctx, new(client.Ops).Check("/", client.AnyVersion)) })
 	}
-	requests.Wait()
-	return session.Close(ctx)
+	all.Wait()
+	closeErr := session.Close(ctx)
+	if i := slices.IndexFunc(failures, func(err error) bool { return errors.Is(err, wire.ErrSessionClosedRequireSASLAuth) }); i >= 0 {
+		return failures[i]
+	}
+	return closeErr
 }
 
 // lacksTransactions returns a server that has applied too few transactions of the newest epoch, or "".

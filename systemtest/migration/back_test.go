@@ -117,7 +117,7 @@ func (m *move) moveBack(t *testing.T, dir string, old []*compatibility.Server,
 func TestIdleZooKeeperGetsNewTransactions(t *testing.T) {
 	t.Parallel()
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
-	for name, lines := range map[string]string{"open": "", "with logins": "sessionRequireClientSASLAuth=true\n"} {
+	for name, lines := range map[string]string{"open": "", "with logins": "enforce.auth.enabled=true\nenforce.auth.schemes=digest\n"} {
 		t.Run(name, func(t *testing.T) {
 			zk := startIn(t, compatibility.StartZooKeeper, t.TempDir(), processes.FreePorts(t, 1)[0], compatibility.Configuration{Lines: lines})
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
@@ -44,9 +45,10 @@ func TestVerifyComparesCopies(t *testing.T) {
 	facts := regexp.MustCompile(`^cluster: \w{32}\nlast change: 0x\w+ of 20\S+\nmark: (\S+)\n$`).FindStringSubmatch(stderr)
 	require.NotNil(t, facts, stderr)
 
-	_, stderr = succeed(t, "backup", "verify", "--contains", backups, data)
-	require.Contains(t, stderr, "contains "+backups+": yes\n")
-	stdout, stderr = succeed(t, "backup", "verify", "-o", "json", "--contains", facts[1], "--contains", backups, backups)
+	stdout, _ = succeed(t, "backup", "verify", "--contains", backups, data)
+	require.Contains(t, stdout, "contains "+backups+": yes\n")
+	status, stdout, stderr := run("", "backup", "verify", "-o", "json", "--contains", facts[1], "--contains", backups, backups)
+	require.Equal(t, 4, status)
 	require.Empty(t, stderr)
 	var result struct{ Contains []struct{ Answer string } }
 	require.NoError(t, json.Unmarshal([]byte(stdout), &result))
@@ -55,18 +57,18 @@ func TestVerifyComparesCopies(t *testing.T) {
 		require.Equal(t, want, strings.Count(stdout, key), "released playbooks search for %s", key)
 	}
 
-	status, _, stderr := run("", "backup", "verify", "--contains", "0x100000002", data)
+	status, _, stderr = run("", "backup", "verify", "--contains", "0x100000002", data)
 	require.Equal(t, console.StatusUsage, status)
 	require.Contains(t, stderr, "not a whole mark")
 }
 
-// The search for the last change makes so much garbage that Go's default lets the heap grow to twice the tree.
+// A comparison makes so much garbage that Go's default lets the heap grow to twice the tree.
 func TestVerifyCollectsGarbageEarly(t *testing.T) {
 	const goDefault = 100
 	backups, _ := twoCopies(t)
 	t.Setenv("GOGC", "")
 	defer debug.SetGCPercent(debug.SetGCPercent(goDefault))
-	succeed(t, "backup", "verify", backups)
+	succeed(t, "backup", "verify", "--contains", backups, backups)
 	require.Less(t, debug.SetGCPercent(goDefault), goDefault)
 }
 
@@ -82,13 +84,17 @@ func TestVerifyDescribesADamagedDirectory(t *testing.T) {
 	backups, data := twoCopies(t)
 	damageLaterWrite(t, data)
 	_, ofBackup := succeed(t, "backup", "verify", backups)
-	facts, _, _ := strings.Cut(ofBackup, "mark: ")
+	facts := regexp.MustCompile(`cluster: .*\nlast change: .*\n`).FindString(ofBackup)
+	require.NotEmpty(t, facts)
 
 	status, stdout, stderr := run("", "backup", "verify", "--contains", backups, data)
 	require.Equal(t, console.StatusFailed, status)
-	require.Empty(t, stdout)
+	require.Equal(t, "contains "+backups+": yes\n", stdout)
 	require.Contains(t, stderr, facts)
-	require.Contains(t, stderr, backups+": yes")
+
+	status, stdout, _ = run("", "backup", "verify", "--contains", data, backups)
+	require.Equal(t, 5, status)
+	require.Contains(t, stdout, "damage may hide later writes")
 
 	status, stdout, _ = run("", "backup", "verify", "-o", "json", data)
 	require.Equal(t, console.StatusFailed, status)
@@ -110,7 +116,7 @@ func TestVerifyIsSilentIfItsOutputIsDiscarded(t *testing.T) {
 	}
 	require.Empty(t, stderrOf(os.DevNull, backups))
 	require.Contains(t, stderrOf(os.DevNull, data), "mark: ")
-	require.Contains(t, stderrOf(os.DevNull, "--contains", backups, backups), ": yes")
+	require.Contains(t, stderrOf(os.DevNull, "--contains", backups, backups), "mark: ")
 	require.Contains(t, stderrOf(filepath.Join(t.TempDir(), "output"), backups), "mark: ")
 }
 
@@ -120,6 +126,71 @@ func TestVerifyEndsWithItsResult(t *testing.T) {
 	var output bytes.Buffer
 	require.Zero(t, Execute([]string{"backup", "verify", backups}, strings.NewReader(""), &output, &output))
 	require.Regexp(t, `\nmark: \S+\nOK: .*\n$`, output.String())
+}
+
+// withServer runs a server on a directory for the time of a call.
+func withServer(t *testing.T, data string, use func(address string)) {
+	t.Helper()
+	server, err := embedded.New(embedded.Options{Dir: data, Address: "127.0.0.1:0"})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, server.Close()) }()
+	use(server.Address())
+}
+
+func TestFolderAfterARollback(t *testing.T) {
+	backups, data, rolledBack := filepath.Join(t.TempDir(), "my backups"), t.TempDir(), t.TempDir()
+	withServer(t, data, func(address string) { succeed(t, "create", "/app", "--server", address) })
+	require.NoError(t, os.CopyFS(rolledBack, os.DirFS(data)))
+	withServer(t, data, func(address string) { succeed(t, "create", "/orders", "--server", address) })
+	lost, _ := succeed(t, "backup", "create", "--data", data, backups)
+	lost, _, _ = strings.Cut(lost, "  ")
+
+	var warning string
+	withServer(t, rolledBack, func(address string) {
+		for range 3 {
+			succeed(t, "set", "/app", "later", "--server", address)
+			_, warning = succeed(t, "backup", "create", "--keep", "1", "--data", rolledBack, backups)
+		}
+	})
+	require.DirExists(t, lost)
+	status, stdout, _ := run("", "backup", "verify", "--contains", backups, rolledBack)
+	require.Equal(t, 4, status)
+	require.Contains(t, stdout, ": no (for "+lost)
+
+	target := t.TempDir()
+	status, _, stderr := run("", "backup", "restore", "--dry-run", "--data", target, "--id", "1", backups)
+	require.Equal(t, console.StatusFailed, status)
+	require.Equal(t, 2, strings.Count(stderr, "  zabkeeper backup restore --data="), stderr)
+	require.Contains(t, stderr, `--dry-run --id=1 "`+lost+`"`)
+
+	move := regexp.MustCompile(`mkdir -p .*`).FindString(warning)
+	_, _, stderr = run("", "backup", "verify", backups)
+	require.Contains(t, stderr, move)
+	require.NoError(t, exec.Command("sh", "-c", move).Run())
+	succeed(t, "backup", "restore", "--dry-run", "--data", target, "--id", "1", backups)
+	succeed(t, "backup", "verify", "--contains", backups, rolledBack)
+	_, stderr = succeed(t, "backup", "verify", backups)
+	require.Contains(t, stderr, "backup: "+backups)
+}
+
+// Clients overwrite every znode, so only the list of epochs knows where the data came from.
+func TestRestoredClusterKnowsItsSource(t *testing.T) {
+	backups, data := twoCopies(t)
+	restored := t.TempDir()
+	withServer(t, restored, func(address string) {
+		succeed(t, "backup", "restore", backups, address)
+		succeed(t, "delete", "/early", "--server", address)
+		succeed(t, "create", "/new", "--server", address)
+
+		status, _, stderr := run("", "backup", "restore", "--replace", restored, address)
+		require.Equal(t, console.StatusFailed, status)
+		require.Contains(t, stderr, "its newest state is the present")
+	})
+	later := t.TempDir()
+	succeed(t, "backup", "create", "--data", restored, later)
+	status, stdout, _ := run("", "backup", "verify", "--contains", backups, "--contains", data, later)
+	require.Equal(t, 4, status)
+	require.Regexp(t, `^contains .*: yes\ncontains .*: no `, stdout)
 }
 
 func TestRestoreWarnsOfSavedData(t *testing.T) {

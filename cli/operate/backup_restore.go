@@ -34,8 +34,9 @@ type restorer struct {
 	above             int64
 	wait              time.Duration
 
+	commandFor func(source string) string // returns the user's command line with another source
+
 	lastEpoch zxid.Epoch // see migration.Restoration
-	cleared   bool       // the cluster's tree has been deleted
 }
 
 func newBackupRestoreCommand(env *cluster.Environment) *cobra.Command {
@@ -63,10 +64,12 @@ first find the newest copy, as docs/operate/disaster-recovery.md explains.
 No server starts from a directory whose restore has not finished; run the command again.
 If the server's settings are complete only with 'serve --tls', give --id without --config.
 
+Without --at, the command refuses a continuous backup that is following this cluster, and the
+directory of one of its running servers, because their newest state is the present.
+
 With --path, only that subtree becomes what it was, while the cluster serves: znodes are
 created, set and deleted, and watches fire. Sessions and ephemeral znodes stay. See first
-what it would do with --dry-run. A continuous backup that is following this cluster needs
---at, because its newest state is the present. --path / needs --replace.
+what it would do with --dry-run. --path / needs --replace.
 
 With --salvage, BACKUP is a damaged data directory. The command restores everything before
 the damage, and says what is lost. It does not change the directory.`,
@@ -77,6 +80,7 @@ the damage, and says what is lost. It does not change the directory.`,
 		Args: argumentsCheck(backupArgument, serversArgument),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.server.IDSet = c.Flags().Changed("id")
+			r.commandFor = func(source string) string { return restoreCommand(c.Flags(), source, args[1:]) }
 			return r.run(c.Context(), c.Flags().Changed, args)
 		},
 	}
@@ -129,7 +133,7 @@ func (r *restorer) run(ctx context.Context, given func(flag string) bool, args [
 	load := func() (backup.Loaded, error) {
 		state, err := readUntilShort(resources.Shortage(), func() (backup.Loaded, error) { return r.read(ctx, args[0], until, last) })
 		if err != nil {
-			return state, err
+			return state, r.offerHistories(err)
 		}
 		return state, state.Complete()
 	}
@@ -220,25 +224,40 @@ func (r *restorer) noteNames(ctx context.Context, address string) {
 	}
 }
 
-// checkNotPresent guards against a restore of the state that the cluster has right now. It warns if the given state is
-// the newest one in the target cluster's own continuous backup, because that state already contains the mistake that
-// the user wants to undo. For a restore of a subtree, it returns an error instead if the backup is certainly still
-// running.
+// checkNotPresent refuses the newest state of a source that follows the target cluster, because that state already
+// has the mistake that the user wants to undo. It also refuses if the server does not say which cluster it belongs to.
+// A dry run only warns.
 func (r *restorer) checkNotPresent(ctx context.Context, state backup.Loaded, server string) error {
 	archived := state.ArchivedCluster()
 	if archived == "" {
 		return nil
 	}
-	self := r.target.Asker().Server(ctx, server).Self
-	if self == nil || self.Cluster != archived {
+	why := "the source followed this cluster a moment ago, so its newest state is the present"
+	switch self := r.target.Asker().Server(ctx, server).Self; {
+	case self == nil:
+		why = fmt.Sprintf("the source followed a cluster a moment ago, and %s does not say whether it belongs to that one", server)
+	case self.Cluster != archived:
 		return nil
 	}
-	const advice = "to undo a mistake, name a time before it with --at, such as --at 15m"
-	if r.path != "" && !r.dryRun && state.ArchiveGrows(ctx) {
-		return fmt.Errorf("nothing was restored: the source is following the cluster, so its newest state is the present; %s", advice)
+	advice := fmt.Sprintf("to undo a mistake, name a time before it with --at, such as --at 15m; for the newest state, add --at %s", state.Zxid)
+	if !r.dryRun {
+		return fmt.Errorf("nothing was restored: %s; %s", why, advice)
 	}
-	backupPrinter(r.env)("warning: this is the newest state of a source that followed the cluster a moment ago; " + advice)
+	backupPrinter(r.env)(fmt.Sprintf("warning: %s; %s", why, advice))
 	return nil
+}
+
+// checkTreeNotPresent is checkNotPresent for a cluster whose servers may still be starting.
+func (r *restorer) checkTreeNotPresent(ctx context.Context, state backup.Loaded) error {
+	if state.ArchivedCluster() == "" {
+		return nil
+	}
+	zk, err := cluster.DialOperator(r.target)(ctx)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close(zk)
+	return r.checkNotPresent(ctx, state, zk.Server())
 }
 
 // restoreTree replaces the cluster's tree.
@@ -246,9 +265,9 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	members := askMembers(ctx, r.target)
 	if len(members) > 0 {
 		r.noteNames(ctx, members[0].Address)
-		if err := r.checkNotPresent(ctx, state, members[0].Address); err != nil {
-			return err
-		}
+	}
+	if err := r.checkTreeNotPresent(ctx, state); err != nil {
+		return err
 	}
 	if err := checkCapacity(ctx, members, state.Tree.Bytes()); err != nil {
 		return err
@@ -268,11 +287,6 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 			"To undo a mistake in one subtree, name a backup or a time (--at) from before the mistake, and try --path with --dry-run, "+
 			"because it also deletes later znodes. Only if you want to lose everything that the cluster has, make a backup of it, "+
 			"and add --replace. See %s", describeEnd(&state), remedy.WhatToDo)
-	}
-	// The restore failed after it deleted the cluster's tree. A continuous backup of this cluster may now end with the
-	// incomplete tree, so the next attempt must name the zxid to restore.
-	if err != nil && r.cleared && state.ArchivedCluster() != "" {
-		return fmt.Errorf("%w; run this again with --at %s", err, state.Zxid)
 	}
 	if err != nil {
 		return err
@@ -302,7 +316,6 @@ func (r *restorer) restoration(state backup.Loaded, copier *migration.Copier) *m
 		Say:       backupPrinter(r.env),
 	}
 	restoration.Fill = func(into zookeeper.Receiver) error {
-		r.cleared = true
 		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(copier.Progress().Counts()) })()
 		return backup.Fill(state.Tree, r.sessions, into)
 	}

@@ -32,8 +32,6 @@ func (r *restorer) restoreSubtree(ctx context.Context, state backup.Loaded) erro
 	} else if err != nil {
 		return err
 	}
-	// DialOperator has committed a transaction, so a running archive grows even if the cluster is idle. checkNotPresent
-	// relies on that.
 	if err := r.checkNotPresent(ctx, state, zk.Server()); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/operate/internal/copies"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 )
 
 // This file compares a restored state with the data that earlier recoveries have set aside. It only warns.
@@ -50,8 +51,8 @@ func (r *restorer) warnOfLaterWrites(ctx context.Context, data string, state *ba
 	for i, answer := range report.Answers {
 		has := "has"
 		switch {
-		case answer.Verdict == copies.No:
-		case answer.Verdict == copies.Unknown && marks[i].Time().After(report.LastChange.Time()):
+		case answer.Verdict == lineage.No:
+		case answer.Verdict == lineage.Unknown && marks[i].Time().After(report.LastChange.Time()):
 			has = "may have"
 		default:
 			continue

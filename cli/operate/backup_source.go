@@ -130,6 +130,9 @@ func (m *backupMaker) list(ctx context.Context) ([]backup.Kept, error) {
 // folder also has backups of this cluster, or if the user has asked for a single backup.
 func (m *backupMaker) admit(ctx context.Context, state *backup.Loaded, list []backup.Kept) error {
 	err := m.folder.Admit(ctx, state, list)
+	if rollback := m.folder.DescribeRollback(state, list); rollback != "" {
+		backupPrinter(m.env)("warning: " + rollback)
+	}
 	single := m.every == 0 && m.keep == 0
 	if single && errors.Is(err, backup.ErrOtherCluster) {
 		err = backup.ErrOtherCluster // without the advice to restore first

@@ -14,6 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/operate/internal/copies"
+	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
+	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 )
 
@@ -31,14 +33,17 @@ func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 		Short: "Read a backup, or a data directory, to its end",
 		Long: `Read a backup, or a data directory, to its end. The exit status is 1 if it is damaged.
 
+Of a folder, only the newest backup is read, and the output names it.
+
 Standard error names the cluster and the last change of the tree, also for what can be saved
 from a damaged directory. With -o json, these facts are in the object. Elections, restores
 and ephemeral znodes are no changes, so the copy with the highest zxid need not be the newest.
 With >/dev/null, the facts are left out, unless the copy is damaged or you use --contains.
 
-With --contains, the command says whether this copy contains the last change of another one:
-yes, no or unknown. Name the other copy, or the mark that this command has printed for it on
-another machine. The answer does not affect the exit status.`,
+With --contains, standard output says whether this copy contains the last change of another
+one: yes, no or unknown. Name the other copy, or the mark that this command has printed for it
+on another machine. A folder stands for the last backup of each history in it. The exit status
+is 4 if any answer is no, and otherwise 5 if any is unknown.`,
 		Example: `  zabkeeper backup verify /backups
   zabkeeper backup verify --contains /backups /var/lib/zabkeeper`,
 		Args: argumentsCheck(backupArgument),
@@ -50,31 +55,42 @@ another machine. The answer does not affect the exit status.`,
 }
 
 func (v *verifier) run(ctx context.Context, address string) error {
-	spareMemory() // a recovery runs this command beside servers, also in their containers
-	wanted, err := v.wantedMarks(ctx)
+	gctune.Limit(resources.Memory().Bytes) // a recovery runs this command beside servers, also in their containers
+	questions, err := v.questions(ctx)
 	if err != nil {
 		return err
 	}
-	found := examineCopy(ctx, address, wanted, backupPrinter(v.env))
+	found := examineCopy(ctx, address, marksOf(questions), backupPrinter(v.env))
 	if found.report == nil {
 		return console.Failed(found.err)
 	}
-	if v.output != console.Text {
-		values := v.factsJSON(found.report, wanted)
-		if found.err == nil {
-			maps.Copy(values, found.values)
-		}
-		return console.Failed(errors.Join(found.err, v.output.Write(v.env.Stdout, values)))
+	answers := answersTo(questions, found.report.Answers)
+	if v.output == console.Text {
+		err = v.printText(&found, answers)
+	} else {
+		err = v.output.Write(v.env.Stdout, found.json(answers))
 	}
-	isQuiet := found.err == nil && len(wanted) == 0 && isDiscarded(v.env.Stdout) // cron would mail the facts after every run
+	if err = errors.Join(found.err, err); err != nil {
+		return console.Failed(err)
+	}
+	return statusOf(answers)
+}
+
+func (v *verifier) printText(found *verification, answers []answer) error {
+	isQuiet := found.err == nil && len(answers) == 0 && isDiscarded(v.env.Stdout) // cron would mail the facts after every run
 	if !isQuiet {
-		_, _ = fmt.Fprint(v.env.Stderr, v.factsText(found.report, wanted))
+		_, _ = fmt.Fprint(v.env.Stderr, found.facts())
 	}
-	// The result comes last, because scripts take the last line of both outputs, or stop reading at "OK".
+	var text string
+	for _, a := range answers {
+		text += a.String() + "\n"
+	}
+	// This line comes last, because scripts take the last line of both outputs, or stop reading at "OK".
 	if found.err == nil {
-		_, found.err = fmt.Fprintln(v.env.Stdout, found.text)
+		text += found.text + "\n"
 	}
-	return console.Failed(found.err)
+	_, err := fmt.Fprint(v.env.Stdout, text)
+	return err
 }
 
 // isDiscarded reports whether an output is the null device.
@@ -87,38 +103,15 @@ func isDiscarded(output io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0 // on Windows, os.SameFile cannot tell NUL from a pipe
 }
 
-// wantedMarks returns the last changes that --contains names.
-func (v *verifier) wantedMarks(ctx context.Context) (marks []copies.Mark, err error) {
-	for _, other := range v.contains {
-		var mark copies.Mark
-		switch {
-		case other == "":
-			return nil, console.Exit(console.StatusUsage, errors.New("--contains is empty; name another copy, or its mark"))
-		case copies.LooksLikeMark(other):
-			if mark, err = copies.ParseMark(other); err != nil {
-				return nil, console.Exit(console.StatusUsage, fmt.Errorf("--contains %s: %w", other, err))
-			}
-		default:
-			found := examineCopy(ctx, other, nil, backupPrinter(v.env))
-			if found.report == nil {
-				return nil, console.Failed(fmt.Errorf("--contains: %w", found.err))
-			}
-			if found.err != nil {
-				backupPrinter(v.env)(fmt.Sprintf("warning: only the readable part of %s is compared: %v", other, found.err))
-			}
-			mark = found.report.LastChange
-		}
-		marks = append(marks, mark)
-	}
-	return marks, nil
-}
-
 // verification is what reading a copy has shown.
 type verification struct {
 	err    error          // why the copy cannot be restored as it is
 	report *copies.Report // nil if nothing is readable
 	// hasLoss is set if damage may hide transactions after those that the report describes.
 	hasLoss bool
+	// chosen is the backup that was read, if the copy is a folder, and unread is the number of the others.
+	chosen string
+	unread int
 	// These fields describe the newest state, if err is nil.
 	text   string
 	values map[string]any
@@ -147,7 +140,9 @@ func examineCopy(ctx context.Context, address string, wanted []copies.Mark, say 
 func describeState(state *backup.Loaded) verification {
 	digest := fmt.Sprintf("%016x", state.Tree.Digest())
 	return verification{
-		err: errors.Join(state.Missing, state.Complete()),
+		err:    errors.Join(state.Missing, state.Complete()),
+		chosen: state.Chosen,
+		unread: state.Others,
 		text: fmt.Sprintf("OK: %d nodes and %d sessions, up to %s of %s, digest %s",
 			state.Tree.NodeCount(), state.Tree.SessionCount(), state.Zxid, backup.FormatTime(state.At), digest),
 		values: map[string]any{
@@ -160,23 +155,19 @@ func describeState(state *backup.Loaded) verification {
 	}
 }
 
-func (v *verifier) factsText(report *copies.Report, wanted []copies.Mark) string {
+func (found *verification) facts() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "cluster: %s\n", report.Cluster)
-	fmt.Fprintf(&b, "last change: %s\n", describeChange(report.LastChange))
-	if !report.LastChange.IsZero() {
-		fmt.Fprintf(&b, "mark: %s\n", report.LastChange)
+	switch {
+	case found.unread > 0:
+		fmt.Fprintf(&b, "backup: %s (the newest; %s not read)\n", found.chosen, console.Plural(found.unread, "other"))
+	case found.chosen != "":
+		fmt.Fprintf(&b, "backup: %s\n", found.chosen)
 	}
-	for i, answer := range report.Answers {
-		name := v.contains[i]
-		if copies.LooksLikeMark(name) {
-			name = wanted[i].Zxid().String()
-		}
-		fmt.Fprintf(&b, "contains %s: %s", name, answer.Verdict)
-		if answer.Reason != "" {
-			fmt.Fprintf(&b, " (%s)", answer.Reason)
-		}
-		b.WriteString("\n")
+	change := found.report.LastChange
+	fmt.Fprintf(&b, "cluster: %s\n", found.report.Cluster)
+	fmt.Fprintf(&b, "last change: %s\n", describeChange(change))
+	if !change.IsZero() {
+		fmt.Fprintf(&b, "mark: %s\n", change)
 	}
 	return b.String()
 }
@@ -196,18 +187,17 @@ func describeChange(m copies.Mark) string {
 	return fmt.Sprintf("%s, a deletion or an ephemeral znode, of %s or later", m.Zxid(), backup.FormatTime(m.Time()))
 }
 
-// answerJSON is the answer to one --contains.
-type answerJSON struct {
-	Copy       string         `json:"copy"`
-	LastChange string         `json:"last_change"`
-	Answer     copies.Verdict `json:"answer"`
-	Reason     string         `json:"reason,omitempty"`
-}
-
-// factsJSON has no key named zxid, as_of or loss, at any depth, because released playbooks search the text for those.
-func (v *verifier) factsJSON(report *copies.Report, wanted []copies.Mark) map[string]any {
-	values := map[string]any{"cluster": report.Cluster}
-	if m := report.LastChange; !m.IsZero() {
+// json describes a damaged copy without the keys zxid and as_of, and never has a key named loss. Released playbooks search
+// the text for those, at any depth.
+func (found *verification) json(answers []answer) map[string]any {
+	values := map[string]any{"cluster": found.report.Cluster}
+	if found.err == nil {
+		maps.Copy(values, found.values)
+	}
+	if found.chosen != "" {
+		values["backup"], values["unread_backups"] = found.chosen, found.unread
+	}
+	if m := found.report.LastChange; !m.IsZero() {
 		values["last_change"] = m.Zxid().String()
 		values["mark"] = m.String()
 		if m.IsDated() && !m.Time().IsZero() {
@@ -215,10 +205,6 @@ func (v *verifier) factsJSON(report *copies.Report, wanted []copies.Mark) map[st
 		} else if !m.Time().IsZero() {
 			values["last_change_not_before"] = backup.FormatTime(m.Time())
 		}
-	}
-	var answers []answerJSON
-	for i, answer := range report.Answers {
-		answers = append(answers, answerJSON{v.contains[i], wanted[i].Zxid().String(), answer.Verdict, answer.Reason})
 	}
 	if answers != nil {
 		values["contains"] = answers

@@ -107,7 +107,7 @@ var allowedImports = map[string][]string{
 		"wire",
 		"zab",
 	},
-	"node/disk": {"internal/diagnostics/remedy", "node/internal/diskspace", "node/lineage", "node/replica", "node/storage", "tree", "zab"},
+	"node/disk": {"internal/diagnostics/remedy", "node/internal/diskspace", "node/lineage", "node/replica", "node/storage", "tree", "wire", "zab"},
 	"node/peer": {
 		"election",
 		"internal/network/resolver",

@@ -45,6 +45,7 @@ type Archive struct {
 	folder    *Folder
 	chain     uint64          // the history's checksum chain as of the snapshot
 	lastProof proofFile       // the latest proof that the backup is current
+	epochs    epochTracker    // of the transactions in the folder; for a store, the sender owns it
 	records   []record.Record // a buffer that follow reuses
 	sender    *sender         // nil for a directory
 
@@ -59,7 +60,7 @@ func (f *Folder) Begin(ctx context.Context, state Loaded) (*Archive, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Archive{Kept: backup, folder: f, chain: state.Chain, lastProof: backup.firstProof()}
+	a := &Archive{Kept: backup, folder: f, chain: state.Chain, lastProof: backup.firstProof(), epochs: epochTracker{backup.last()}}
 	if err := a.open(); err != nil {
 		return nil, err
 	}
@@ -160,12 +161,8 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 		if n == 0 {
 			break // the server has applied more transactions, but its own disk does not have them yet
 		}
-		a.log.NoteCommitted(a.records[n-1].Zxid)
-		if err := a.log.Append(a.records[:n]); err != nil {
+		if err := a.append(a.records[:n]); err != nil {
 			return err
-		}
-		if a.sender != nil {
-			a.sender.notify()
 		}
 	}
 	if a.sender != nil {
@@ -176,6 +173,27 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 		return err
 	}
 	return a.log.Seal()
+}
+
+// append adds committed records to the log.
+func (a *Archive) append(records []record.Record) error {
+	a.log.NoteCommitted(records[len(records)-1].Zxid)
+	if a.sender != nil {
+		defer a.sender.notify()
+		return a.log.Append(records)
+	}
+	epochs, files := a.epochs.after(records)
+	for _, name := range files {
+		dir := filepath.Join(a.folder.dir, a.name, snapshotDir)
+		if err := errors.Join(os.WriteFile(filepath.Join(dir, name), markerContent, 0o600), vfs.OS{}.SyncDir(dir)); err != nil {
+			return err
+		}
+	}
+	if err := a.log.Append(records); err != nil {
+		return err
+	}
+	a.epochs = epochs
+	return nil
 }
 
 // Last returns the last transaction that this machine has archived.

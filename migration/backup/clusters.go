@@ -13,13 +13,13 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
 	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
-	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -31,8 +31,6 @@ var (
 	ErrOtherCluster = errors.New("the folder has the backups of another cluster, and this one was not restored from them")
 	// ErrSeveralClusters says that a folder has no newest state, because no cluster continues the history of all others.
 	ErrSeveralClusters = errors.New("the folder has the backups of several clusters")
-
-	errRolledBack = errors.New("the cluster is behind its own backups, as if its servers' disks were set back")
 )
 
 // Admit checks that a state continues the history of the backups in list. The list must have been read before a quorum
@@ -42,16 +40,12 @@ var (
 // If the state does not continue that history, Admit returns ErrOtherCluster, or ErrSeveralClusters if the folder
 // already has backups of the state's cluster too. The caller may add the state despite these errors. Admit has then
 // marked it as unrelated, and the new backup gets a flag file that records this.
+//
+// A cluster whose disks were rolled back is admitted. Its new backup gets a flag file for each one that it does not continue.
 func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
 	cluster := state.firstProof().cluster
 	own := ofCluster(list, cluster)
-	if len(own) > 0 && !state.Confirmed.IsZero() && state.lacks(own[0].end) {
-		// A backup of a data directory may end with proposals that were never committed. Its files do not show that.
-		return fmt.Errorf("%w: it is at %s, but lacks %s, with which %s ends; name another folder. "+
-			"If that backup was made with --data, and no disk was set back, just move it out of the folder. "+
-			"Otherwise it may have writes that the cluster lacks, so see %s",
-			errRolledBack, state.Zxid, own[0].end, own[0].Address, remedy.Procedure)
-	}
+	state.relateTo(own)
 	history := slices.DeleteFunc(slices.Clone(list), func(backup Kept) bool { return backup.unrelated || backup.cluster == "" })
 	if len(history) == 0 || history[0].cluster == cluster {
 		return nil
@@ -67,27 +61,25 @@ func (f *Folder) Admit(ctx context.Context, state *Loaded, list []Kept) error {
 	return otherCluster(history[0])
 }
 
-// lacks reports whether the state's history is known not to have the record z. A higher zxid is no proof that it has, because
-// rolled-back servers begin a new epoch when they start.
-func (l *Loaded) lacks(z zxid.Zxid) bool {
-	return l.Zxid < z || record.Lacks(l.Spans, []record.Span{{Epoch: z.Epoch(), Last: z.Counter()}})
-}
-
 func otherCluster(newest Kept) error {
 	return fmt.Errorf("%w; name another folder. If this cluster should have the data of %s, which ends at %s, see %s",
 		ErrOtherCluster, newest.Address, newest.end, remedy.Procedure)
 }
 
-// wasRestored reports whether a state was restored from one of these backups of another cluster. A restore keeps the
-// zxid and the time at which each znode was created, so it looks for the state's oldest znode in the backups. If no
-// znode can show the origin, it checks whether the state has skipped as many epochs as a restore does.
+// wasRestored reports whether a state was restored from one of these backups of another cluster. The state's list of
+// epochs says so, unless an earlier release has restored it. But every restore keeps the zxid and the time at which each
+// znode was created, so wasRestored then looks for the state's oldest znode in the backups. If no znode can show the
+// origin, it checks whether the state has skipped as many epochs as a restore does.
 func (f *Folder) wasRestored(ctx context.Context, state *Loaded, from []Kept) (bool, error) {
 	if state.Zxid.Epoch() <= from[0].end.Epoch() {
 		return false, nil
 	}
+	if slices.ContainsFunc(state.TreeHistory().Ends, func(r lineage.Record) bool { return strings.HasPrefix(from[0].cluster, r.Cluster.String()) }) {
+		return true, nil
+	}
 	skippedEpochs := state.Follows(from) == nil
 	oldest := oldestZnode(state.Tree)
-	isYounger := oldest.created.Epoch() > from[0].end.Epoch()+restoredEpochs && time.UnixMilli(oldest.timeMs).After(from[0].Current)
+	isYounger := oldest.created.Epoch() > from[0].end.Epoch()+lineage.RestoredEpochs && time.UnixMilli(oldest.timeMs).After(from[0].Current)
 	if oldest.created == 0 || isYounger {
 		// No restored znode is left. That soon happens in a cluster that holds only locks and queues.
 		return skippedEpochs, nil
@@ -221,9 +213,6 @@ func (id znodeIdentity) isIn(t *tree.Tree) bool {
 	return false
 }
 
-// restoredEpochs is the least number of epochs that a restore skips.
-const restoredEpochs = 1000
-
 // Follows returns nil if a state comes from the same cluster as the newest backup in list, or if its zxid is as high as
 // a restore would make it. Otherwise it returns ErrOtherCluster. It reads no backup, so unlike Folder.Admit, it cannot
 // tell which backup was restored.
@@ -232,7 +221,7 @@ func (l *Loaded) Follows(list []Kept) error {
 		return nil
 	}
 	switch newest := list[0]; {
-	case newest.cluster == l.firstProof().cluster, l.Zxid.Epoch() > newest.Zxid.Epoch()+restoredEpochs:
+	case newest.cluster == l.firstProof().cluster, l.Zxid.Epoch() > newest.Zxid.Epoch()+lineage.RestoredEpochs:
 		return nil
 	case newest.cluster == "" && l.Zxid >= newest.Zxid:
 		return nil
@@ -243,7 +232,7 @@ func (l *Loaded) Follows(list []Kept) error {
 
 // Has reports whether the backup begins with this state.
 func (k *Kept) Has(l Loaded) bool {
-	return k.Zxid == l.Zxid && k.cluster == l.firstProof().cluster
+	return k.Zxid == l.Zxid && k.cluster == l.firstProof().cluster && !slices.Contains(l.lacks, k.name)
 }
 
 // ofCluster returns the backups of one cluster. A backup whose cluster is unknown belongs to no cluster.
@@ -254,8 +243,8 @@ func ofCluster(list []Kept, cluster string) []Kept {
 // clockSkewMax is the largest difference between two clocks that still counts as normal. Beyond it, one clock is wrong.
 const clockSkewMax = 10 * time.Minute
 
-// checkOneHistory returns ErrSeveralClusters unless the cluster of the newest backup has superseded all others.
-func checkOneHistory(list []Kept, now time.Time) error {
+// checkOneCluster returns ErrSeveralClusters unless the cluster of the newest backup has superseded all others.
+func checkOneCluster(list []Kept, now time.Time) error {
 	var heads []Kept // the newest backup of each cluster
 	for _, backup := range list {
 		if backup.cluster != "" && len(ofCluster(heads, backup.cluster)) == 0 {
@@ -303,7 +292,7 @@ func hasConcurrentCluster(list []Kept, newest Kept, now time.Time) bool {
 // current within the last ageMax. Otherwise it returns an error. A time more than ageMax in the future comes from a
 // wrong clock, and does not count.
 func CheckAge(list []Kept, now time.Time, ageMax time.Duration) error {
-	if err := checkOneHistory(list, now); err != nil {
+	if err := checkOneCluster(list, now); err != nil {
 		return err
 	}
 	for _, backup := range list {

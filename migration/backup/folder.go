@@ -196,7 +196,9 @@ func (f *Folder) write(ctx context.Context, state Loaded, continuous bool) (Kept
 		end:        state.Zxid,
 		continuous: continuous,
 		unrelated:  state.unrelated,
+		relatives:  relatives{slices.Clone(state.has), state.lacks},
 	}
+	backup.add(state.History().LastIdentified())
 	for _, name := range backup.kindFiles() {
 		if err := vfs.WriteFile(vfs.OS{}, filepath.Join(workDir, "backup", snapshotDir, name), markerContent); err != nil {
 			return Kept{}, err
@@ -240,7 +242,7 @@ func (k *Kept) kindFiles() (names []string) {
 	if k.unrelated {
 		names = append(names, unrelatedFile)
 	}
-	return names
+	return append(names, k.files()...)
 }
 
 // firstProof returns the first proof file of a new backup.

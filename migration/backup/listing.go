@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/node/storage/snapshot"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
@@ -46,6 +47,7 @@ type Kept struct {
 	continuous bool // it has a continuousFile, or a log
 	closed     bool // it has a closedFile
 	unrelated  bool // it has an unrelatedFile
+	relatives
 }
 
 // object is a file of a backup.
@@ -93,26 +95,6 @@ func (f *Folder) list(ctx context.Context) (list, leftovers []Kept, err error) {
 	return list, leftovers, nil
 }
 
-// listOne describes one backup without listing the others, which can take minutes in a store.
-func (f *Folder) listOne(ctx context.Context, name string) (_ Kept, err error) {
-	var files map[string]object
-	if f.bucket != nil {
-		files, err = f.bucket.list(ctx, name+"/")
-	} else {
-		files, err = f.files(ctx)
-	}
-	if err != nil {
-		return Kept{}, err
-	}
-	own := map[string]object{}
-	for file, o := range files {
-		if rest, found := strings.CutPrefix(file, name+"/"); found {
-			own[rest] = o
-		}
-	}
-	return f.describe(ctx, name, own)
-}
-
 // newestFirst orders backups by history. A restored cluster continues above all earlier zxids, so the order is also right
 // across restores.
 func newestFirst(a, b Kept) int {
@@ -136,6 +118,8 @@ func (f *Folder) describe(ctx context.Context, name string, files map[string]obj
 		last, _ := wal.LastRecord(vfs.OS{}, filepath.Join(f.dir, name, logDir)) // Read reports a log that is unreadable
 		backup.end = max(backup.end, last)
 	}
+	// An archive writes such a file before the record that it names.
+	backup.has = slices.DeleteFunc(backup.has, func(known lineage.Record) bool { return known.Zxid > backup.end })
 	for _, proof := range proofs {
 		backup.cluster = proof.cluster
 		backup.provenZxid = max(backup.provenZxid, proof.Zxid)
@@ -160,6 +144,12 @@ func (k *Kept) noteFile(file string) {
 	}
 	if p, ok := parsePart(name); ok {
 		k.end = max(k.end, p.last)
+	}
+	if known, ok := parseHasFile(name); ok {
+		k.has = append(k.has, known)
+	}
+	if other, ok := strings.CutPrefix(name, lacksPrefix); ok {
+		k.lacks = append(k.lacks, other)
 	}
 	switch {
 	case name == continuousFile, dir == logDir+"/": // earlier versions wrote a log, but no flag file

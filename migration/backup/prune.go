@@ -27,8 +27,9 @@ func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error
 // until only 'keep' of them are left or a deletion fails. It returns the backups that it has deleted, even with an
 // error.
 //
-// It never deletes the given backup, the newest state, an archive that is being written, or the backups of another
-// cluster (design note "Backups are ordered by their last transaction").
+// It never deletes the given backup, the newest state, an archive that is being written, the last backup of a history
+// that the given one does not continue, or the backups of another cluster
+// (design note "Backups are ordered by their last transaction").
 func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted []Kept, err error) {
 	list, leftovers, err := f.list(ctx)
 	if err != nil {
@@ -41,7 +42,8 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 	}
 	// Take the present time from the new backup, so that it comes from the same clock as the times of the other files.
 	now := own[i].lastWritten
-	for _, old := range slices.Backward(own[min(max(keep, 1), len(own)):]) {
+	counted := countedByKeep(own, made)
+	for _, old := range slices.Backward(counted[min(max(keep, 1), len(counted)):]) {
 		if old.name == made.name || old.beingWritten(now) {
 			continue
 		}
@@ -59,6 +61,28 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 		}
 	}
 	return deleted, nil
+}
+
+// countedByKeep returns the backups of a cluster that may be deleted one day, the most valuable first. Those
+// of the new backup's history come first, because a history that was rolled back can have the higher zxids.
+func countedByKeep(own []Kept, made Kept) (counted []Kept) {
+	var lacked []Kept
+	for _, backup := range own {
+		if made.divergesFrom(&backup) {
+			lacked = append(lacked, backup)
+		} else {
+			counted = append(counted, backup)
+		}
+	}
+	for i := range lacked {
+		for _, later := range slices.Backward(lacked[:i]) {
+			if later.continues(&lacked[i]) {
+				counted = append(counted, lacked[i])
+				break
+			}
+		}
+	}
+	return counted
 }
 
 // uploadTimeMax is how long the files of a backup without a snapshot are kept, because the snapshot may still be uploading.

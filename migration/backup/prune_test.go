@@ -266,8 +266,6 @@ func TestSeveralClusters(t *testing.T) {
 			}
 		}
 		original := mustAdd(t, folder, inCluster(h.state(5), 1, 5, h.at(100)))
-		setBack := inCluster(h.state(3), 1, 4, h.at(150))
-		admit(&setBack, errRolledBack)
 
 		// Its znodes have the same paths and zxids, and it was restored from somewhere else.
 		staging := inCluster(tenWrites(h.at(1)).state(9), 2, 9000, h.at(200))

@@ -186,6 +186,13 @@ func (s *sender) send(ctx context.Context, raw []byte) error {
 	if err != nil {
 		return err
 	}
+	var files []string
+	s.archive.epochs, files = s.archive.epochs.after(records)
+	for _, name := range files {
+		if err := s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, snapshotDir, name), markerContent); err != nil {
+			return err
+		}
+	}
 	p := part{s.lastSent(), records[len(records)-1].Zxid}
 	if err := s.archive.folder.bucket.put(ctx, true, path.Join(s.archive.name, logDir, p.String()), packPart(raw)); err != nil {
 		return err

@@ -2,6 +2,7 @@ package lineage
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -12,6 +13,9 @@ type ID uint64
 
 // Cluster is the beginning of a cluster's id; 0 if it is unknown.
 type Cluster uint32
+
+// String returns the first digits of the cluster's id.
+func (c Cluster) String() string { return fmt.Sprintf("%08x", uint32(c)) }
 
 // Record identifies a record among all histories.
 type Record struct {

@@ -64,4 +64,7 @@ func TestListForgetsTheOldestEpochs(t *testing.T) {
 	require.NotContains(t, read.IDs, zxid.Epoch(1))
 	require.Equal(t, list.Source.Ends[1:], read.Source.Ends)
 	require.Equal(t, Unknown, read.Source.Contains(list.Source.Ends[0]))
+
+	list.IDs[9001] = 7
+	require.Equal(t, list.Bytes(), withEpoch(read.Bytes(), 9001, 7))
 }

@@ -1,6 +1,7 @@
 package lineage
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -69,9 +70,26 @@ func (l List) Bytes() (text []byte) {
 	}
 	text = fmt.Appendf(text, replacedLine, uint64(l.Replaced), uint64(start))
 	for _, end := range ends {
-		text = fmt.Appendf(text, sourceLine, end.Cluster, uint64(end.Zxid), end.ID)
+		text = fmt.Appendf(text, sourceLine, uint32(end.Cluster), uint64(end.Zxid), end.ID)
 	}
 	return text
+}
+
+// withEpoch adds an epoch to the text of a list. The first write after an election waits for it, so it does
+// not parse the text.
+func withEpoch(text []byte, epoch zxid.Epoch, id ID) []byte {
+	var epochs, others [][]byte
+	for line := range bytes.Lines(text) {
+		switch {
+		case !bytes.HasSuffix(line, []byte("\n")): // only a super user can have written that
+		case bytes.HasPrefix(line, []byte("epoch ")):
+			epochs = append(epochs, line)
+		default:
+			others = append(others, line)
+		}
+	}
+	epochs = append(epochs, fmt.Appendf(nil, epochLine, uint32(epoch), id))
+	return bytes.Join(slices.Concat(newest(epochs), others), nil)
 }
 
 func newest[T any](epochs []T) []T { return epochs[max(0, len(epochs)-epochsMax):] }

@@ -6,6 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
+	"slices"
 )
 
 // Path is the znode with the List. It is below /zookeeper/config, so copies of the tree leave it out.
@@ -15,25 +16,29 @@ const Path = tree.PathEpochs
 // ACL returns the ACL of that znode.
 func ACL() []wire.ACL { return []wire.ACL{wire.WorldAnyone(wire.PermRead), roster.ServersOnly()} }
 
-// Read returns the list of a tree, and whether its znode exists.
-func Read(t *tree.Tree) (_ List, exists bool) {
+// Read returns the list of a tree.
+func Read(t *tree.Tree) List {
+	text, _ := textIn(t)
+	return Parse(text)
+}
+
+func textIn(t *tree.Tree) (text []byte, exists bool) {
 	for path, data := range t.WithPrefix(Path) {
 		if path == Path {
-			return Parse(data), true
+			return slices.Clone(data), true
 		}
 	}
-	return Parse(nil), false
+	return nil, false
 }
 
 // Identify returns the body of the multi that adds an epoch's id to the list of a tree.
 func Identify(t *tree.Tree, epoch zxid.Epoch, id ID) (body []byte) {
-	list, exists := Read(t)
-	list.IDs[epoch] = id
+	text, exists := textIn(t)
 	if exists {
 		old := wire.PathVersionRequest{Path: []byte(Path), Version: -1}
 		body = old.Append(wire.AppendMultiOp(body, wire.OpDelete))
 	}
-	create := wire.CreateRequest{Path: []byte(Path), Data: list.Bytes(), ACL: wire.NewACLs(ACL()...)}
+	create := wire.CreateRequest{Path: []byte(Path), Data: withEpoch(text, epoch, id), ACL: wire.NewACLs(ACL()...)}
 	return wire.AppendMultiEnd(create.Append(wire.AppendMultiOp(body, wire.OpCreate)))
 }
 

@@ -36,12 +36,10 @@ func (s *State) History() lineage.History {
 	if cfg, err := zab.DecodeConfiguration(s.Config); err == nil {
 		cluster = lineage.Cluster(binary.BigEndian.Uint32(cfg.Cluster[:]))
 	}
-	list, _ := lineage.Read(s.Tree)
-	return list.OfLog(cluster, s.Spans)
+	return lineage.Read(s.Tree).OfLog(cluster, s.Spans)
 }
 
 // TreeHistory returns the history of this state's znodes; see lineage.List.OfTree.
 func (s *State) TreeHistory() lineage.History {
-	list, _ := lineage.Read(s.Tree)
-	return list.OfTree(s.History())
+	return lineage.Read(s.Tree).OfTree(s.History())
 }

@@ -12,8 +12,7 @@ import (
 
 func TestEpochWithoutTransactionsGetsNoID(t *testing.T) {
 	leader := newLoneLeader(t, zab.DefaultCounterLimit)
-	_, exists := lineage.Read(leader.State().Tree)
-	require.False(t, exists)
+	require.Empty(t, lineage.Read(leader.State().Tree).IDs)
 	require.Zero(t, leader.Core().Last().Counter())
 }
 

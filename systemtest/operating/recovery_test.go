@@ -49,8 +49,12 @@ func TestUndoRefusesThePresent(t *testing.T) {
 	verify.Dir = filepath.Dir(copied)
 	require.NoError(t, verify.Run())
 	s.runCommand("delete", "/app")
-	require.Contains(t, s.restoreOutput("--path", "/app", copied), "1 created")
-	require.Contains(t, s.restoreOutput("--replace", s.backups), "--at")
+	_, err = processes.Run("backup", "restore", "--replace", s.backups, s.Addresses()[0])
+	require.ErrorContains(t, err, "is the present")
+	_, err = processes.Run("backup", "restore", "--path", "/app", copied, s.Addresses()[0])
+	require.ErrorContains(t, err, "is the present", "a fresh copy looks like a running archive")
+	newest := regexp.MustCompile(`--at (0x\w+)`).FindStringSubmatch(err.Error())[1]
+	require.Contains(t, s.restoreOutput("--path", "/app", "--at", newest, copied), "1 created")
 }
 
 func TestUndoRefusesThePresentOfARunningServer(t *testing.T) {

@@ -29,7 +29,9 @@ var specialStates = strings.Fields(`
 	reverted-pair:idle reverted-pair:writes reverted-pair:lock-idle reverted-pair:delete reverted-pair:acl reverted-pair:turned
 	reverted-pair:epoch reverted-pair:epoch-delete reverted-pair:epoch-turned
 	one-lost-disk:create-turned one-lost-disk:set-turned
-	cleanup:writes backup-after:acl`)
+	cleanup:writes backup-after:acl
+	reused-epoch:writes reused-epoch:turned reused-epoch:idle
+	overwrites:backup overwrites:volume overwrites:restored-turned overwrites:lost-turned`)
 
 func cause(t *testing.T, name string) *world {
 	kind, variant, isSpecial := strings.Cut(name, ":")
@@ -54,6 +56,8 @@ func cause(t *testing.T, name string) *world {
 		"foreign":          i.foreign,
 		"reverted-pair":    i.revertedPair,
 		"one-lost-disk":    i.oneLostDisk,
+		"reused-epoch":     i.reusedEpoch,
+		"overwrites":       i.overwrites,
 		"cleanup":          i.cleanup,
 		"backup-after":     i.backupAfterACL,
 	}[kind]()
@@ -281,13 +285,55 @@ func (i *incident) revertedPair() {
 	if i.is("turned") {
 		i.turnLogOver()
 	}
-	if !i.is("epoch") { // the third server keeps its writes, even if it gets a snapshot
-		i.start(third)
-		processes.Eventually(i.t, "status reports the missing writes", func() bool {
-			output, err := processes.Run("status", strings.Join(i.cluster.Addresses(), ","))
-			return err == nil && strings.Contains(output, fmt.Sprintf("%s (critical)", diagnosis.WritesMissing))
-		})
+	i.start(third) // it keeps its writes, even if it gets a snapshot
+	processes.Eventually(i.t, "status reports the missing writes", func() bool {
+		output, err := processes.Run("status", strings.Join(i.cluster.Addresses(), ","))
+		return err == nil && strings.Contains(output, fmt.Sprintf("%s (critical)", diagnosis.WritesMissing))
+	})
+}
+
+// All disks go back to before an election, and the backup job goes on. Only a backup has the lost epoch.
+func (i *incident) reusedEpoch() {
+	i.write()
+	i.snapshot(i.all...)
+	i.elect()
+	i.workUntil(set)
+	i.backUp()
+	i.killAll()
+	i.revert(i.all...)
+	i.resume(i.snapshotted, i.all...)
+	i.goOn()
+	if i.is("turned") {
+		i.turnLogOver()
 	}
+	i.backUp()
+}
+
+// Clients only overwrite one znode, so a later copy has no trace of an earlier one in its tree.
+func (i *incident) overwrites() {
+	overwrite := func() {
+		i.rounds++
+		i.write(write{set, "/app/hot", fmt.Sprint("round ", i.rounds)})
+	}
+	i.elect()
+	overwrite()
+	if i.is("volume") { // its last write is before the backup's
+		i.kill(i.all[2])
+		overwrite()
+	}
+	i.backUp()
+	if i.is("restored") {
+		i.startAnew(i.backups)
+	}
+	overwrite()
+	if i.is("turned") {
+		i.turnLogOver()
+	}
+	if i.is("backup") {
+		i.backUp()
+	}
+	i.killAll()
+	i.lose(i.all[:2]...)
 }
 
 // This is the commonest incident, in a cluster whose log no longer reaches back to the backup.

@@ -19,10 +19,11 @@ import (
 const page = "../../docs/operate/disaster-recovery.md"
 
 var (
-	pageCommand   = regexp.MustCompile(`(?m)^ {7}(\S.*)$`)
-	printedMark   = regexp.MustCompile(`(?m)^mark: (\S+)$`)
-	printedAnswer = regexp.MustCompile(`(?m)^contains \S+: (yes|no|unknown)\b`)
-	printedZxid   = regexp.MustCompile(`up to (?:transaction )?(0x[0-9a-f]+)`)
+	pageCommand    = regexp.MustCompile(`(?m)^ {7}(\S.*)$`)
+	printedMark    = regexp.MustCompile(`(?m)^mark: (\S+)$`)
+	printedAnswer  = regexp.MustCompile(`(?m)^contains \S+: (yes|no|unknown)\b`)
+	printedHistory = regexp.MustCompile(`(?m)^  (\S+) +# up to `)
+	printedZxid    = regexp.MustCompile(`up to (?:transaction )?(0x[0-9a-f]+)`)
 )
 
 // operator follows the page. Of the copies, it knows only what the page's commands print.
@@ -58,14 +59,14 @@ func newOperator(w *world) *operator {
 	}
 }
 
-// run types a command of the page, with these replacements. The status must be 0 or 1.
+// run types a command of the page, with these replacements. It may fail, or answer no or unknown.
 func (o *operator) run(command string, replacements ...string) (output string, ok bool) {
 	words := strings.Fields(strings.NewReplacer(replacements...).Replace(command))
 	if words[0] == "zabkeeper" {
 		words[0] = processes.Binary
 	}
 	output, err := processes.Command("", words...)
-	if exit, failed := errors.AsType[*exec.ExitError](err); !failed || exit.ExitCode() != 1 {
+	if exit, failed := errors.AsType[*exec.ExitError](err); !failed || !slices.Contains([]int{1, 4, 5}, exit.ExitCode()) {
 		require.NoError(o.w.t, err)
 	}
 	return output, err == nil
@@ -76,6 +77,15 @@ func (o *operator) copies() (all []string) {
 		saved, err := filepath.Glob(filepath.Join(s.Data, "saved-*"))
 		require.NoError(o.w.t, err)
 		all = append(append(all, s.Data), saved...)
+	}
+	// Of a folder with several histories, the command names the last backup of each.
+	output, _ := o.run(o.compare[0], "COPY", o.w.backups)
+	histories := printedHistory.FindAllStringSubmatch(output, -1)
+	for _, match := range histories {
+		all = append(all, match[1])
+	}
+	if len(histories) > 0 {
+		return all
 	}
 	return append(all, o.w.backups)
 }

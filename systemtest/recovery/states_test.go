@@ -2,7 +2,7 @@
 //
 // A state's name has a letter for each server's disk, in upper case if the server runs. With "-idle", no client writes
 // after the incident. A state passes if the cluster ends with every acknowledged write that any copy had and with higher
-// fencing tokens, or if the procedure says that the copies have diverged or cannot be compared.
+// fencing tokens, or if the copies have diverged and the procedure says so.
 package recovery
 
 import (
@@ -40,14 +40,11 @@ type outcome string
 const (
 	complete outcome = "every write is back"
 	diverged outcome = "diverged, and it said so"
-	needless outcome = "it warned needlessly"
 )
 
-// needlessMax is the number of states in which the procedure may stop although one copy has everything.
-const needlessMax = 19
-
 // quickStates are those that run with -short.
-var quickStates = []string{"IIe", "iee", "bii", "dld", "RRi", "RRi-idle", "unmounted:idle", "reverted-pair:epoch-turned"}
+var quickStates = []string{"IIe", "iee", "bii", "dld", "RRi", "RRi-idle", "unmounted:idle", "reverted-pair:epoch-turned",
+	"reused-epoch:writes", "overwrites:volume"}
 
 func TestStates(t *testing.T) {
 	names := quickStates
@@ -56,14 +53,7 @@ func TestStates(t *testing.T) {
 	}
 	var mu sync.Mutex
 	results := map[outcome][]string{}
-	t.Cleanup(func() {
-		t.Logf("%s: %d; %s: %d; %s: %d %v", complete, len(results[complete]), diverged, len(results[diverged]),
-			needless, len(results[needless]), results[needless])
-		require.LessOrEqual(t, len(results[needless]), needlessMax)
-		if testing.Short() {
-			require.Empty(t, results[needless])
-		}
-	})
+	t.Cleanup(func() { t.Logf("%s: %d; %s: %d", complete, len(results[complete]), diverged, len(results[diverged])) })
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -105,12 +95,12 @@ func judge(w *world) outcome {
 	// It compares even where the page does not ask for that, because a reader may be in doubt.
 	newest := o.newestCopies()
 	w.checkAnswers(o.answers)
-	switch {
-	case len(newest) == 0 && hasDiverged:
+	if !hasDiverged {
+		require.False(t, slices.ContainsFunc(o.answers, func(a answer) bool { return a.verdict == "unknown" }), "%v", o.answers)
+		require.NotEmpty(t, newest, "no copy contains all others: %v", o.answers)
+	}
+	if len(newest) == 0 {
 		return diverged
-	case len(newest) == 0:
-		t.Logf("no copy contains all others: %v", o.answers)
-		return needless
 	}
 	require.False(t, hasDiverged, "the copies have diverged, but %v pass for the newest", newest)
 	o.recoverFrom(newest)

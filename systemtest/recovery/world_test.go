@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -70,11 +71,12 @@ func (h history) beginsWith(other history) bool {
 
 // world is a cluster with its backups, and the truth about every copy, which is known from how the copy was made.
 type world struct {
-	t       *testing.T
-	cluster *processes.Cluster
-	backups string
-	seed    uint32
-	rounds  int
+	t          *testing.T
+	cluster    *processes.Cluster
+	backups    string
+	lastBackup string
+	seed       uint32
+	rounds     int
 
 	history history            // of the cluster that takes writes now
 	held    map[string]history // by the directory of a copy
@@ -236,10 +238,20 @@ func (w *world) takeLock() (crash func()) {
 	}
 }
 
+// backUp keeps one backup, so the truth still has any other one that the job must not delete.
 func (w *world) backUp() {
-	processes.Must(w.t, processes.Binary, "backup", "create", w.backups, w.running()[0].Client)
+	output, err := processes.Run("backup", "create", "--keep", "1", w.backups, w.running()[0].Client)
+	require.NoError(w.t, err)
+	if previous := w.held[w.backups]; !w.history.beginsWith(previous) {
+		require.DirExists(w.t, w.lastBackup, "the only backup with the lost writes")
+		w.held[w.lastBackup] = previous
+		w.held[madeBackup.FindStringSubmatch(output)[1]] = w.history
+	}
+	w.lastBackup = madeBackup.FindStringSubmatch(output)[1]
 	w.held[w.backups] = w.history
 }
+
+var madeBackup = regexp.MustCompile(`(?m)^(\S+)  \d+ nodes`)
 
 func (w *world) snapshotOf(s *processes.Server) string {
 	return filepath.Join(w.snapshots, fmt.Sprint(s.ID))

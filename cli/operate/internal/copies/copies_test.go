@@ -12,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/migration/backup"
 	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/node/storage/wal"
@@ -28,6 +29,8 @@ type ledger struct {
 	records []record.Record
 	changes []stamp
 	clock   int64
+	// identifies is set if its leaders give their epochs ids.
+	identifies bool
 }
 
 // session is that of all clients. It begins with the first transaction.
@@ -37,9 +40,11 @@ func configuration(cluster byte) []byte {
 	return zab.AppendConfiguration(nil, &zab.Configuration{Cluster: [16]byte{cluster}, Members: []zab.Member{{ID: 1, Voter: true}}})
 }
 
-func newLedger() ledger {
-	l := ledger{clock: 1_000_000}.with(zxid.New(1, 0), record.Epoch, configuration(1))
-	return l.then("session").then("create /a").then("create /b").then("create /c")
+func newLedger() ledger { return beginLedger(true) }
+
+func beginLedger(identifies bool) ledger {
+	l := ledger{clock: 1_000_000, identifies: identifies}.with(zxid.New(1, 0), record.Epoch, configuration(1))
+	return l.then("session").identified().then("create /a").then("create /b").then("create /c")
 }
 
 func (l ledger) last() record.Record { return l.records[len(l.records)-1] }
@@ -57,7 +62,19 @@ func (l ledger) with(z zxid.Zxid, kind record.Kind, body []byte) ledger {
 func (l ledger) elect(clock int64) ledger {
 	l.name += fmt.Sprint(", leader ", clock)
 	l.clock = clock
-	return l.with(zxid.New(l.last().Zxid.Epoch()+1, 0), record.Epoch, nil)
+	return l.with(zxid.New(l.last().Zxid.Epoch()+1, 0), record.Epoch, nil).identified()
+}
+
+func (l ledger) identified() ledger {
+	if !l.identifies {
+		return l
+	}
+	txn := tree.Transaction{
+		Op:         tree.OpMulti,
+		Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
+		Body:       lineage.Identify(l.state().Tree, l.last().Zxid.Epoch(), lineage.ID(l.clock)),
+	}
+	return l.with(l.last().Zxid+1, record.Transaction, tree.AppendTransaction(nil, &txn))
 }
 
 // then adds a transaction, such as "set /a".
@@ -127,6 +144,9 @@ func (l ledger) examine(t *testing.T, dir string, f form, wanted []Mark) Report 
 	t.Helper()
 	state := l.state()
 	if f == asRestored {
+		if l.identifies {
+			recordSource(state)
+		}
 		state.Config = configuration(2)
 		state.Zxid, state.Chain = zxid.New(1200, 3), 77
 		state.Spans = []record.Span{{Epoch: 1, Last: 50}, {Epoch: 1200, Last: 3}}
@@ -135,6 +155,14 @@ func (l ledger) examine(t *testing.T, dir string, f form, wanted []Mark) Report 
 		dir = ""
 	}
 	return Examine(&backup.Loaded{State: state}, dir, wanted)
+}
+
+// recordSource replaces the list of epochs by that of a new cluster to which the state was restored.
+func recordSource(state *replica.State) {
+	list := lineage.List{IDs: map[zxid.Epoch]lineage.ID{1: 5, 1200: lineage.ID(state.Chain)}, Replaced: zxid.New(1200, 2), Source: state.TreeHistory()}
+	set := wire.SetDataRequest{Path: []byte(lineage.Path), Data: list.Bytes(), Version: -1}
+	txn := tree.Transaction{Op: tree.OpSetData, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: set.Append(nil)}
+	state.Tree.Apply(state.Zxid+1, &txn, nil, nil, &tree.Result{})
 }
 
 func (l ledger) store(t *testing.T) (dir string) {
@@ -158,8 +186,13 @@ func prefixes(l ledger, steps ...string) []ledger {
 
 // Every server of the first epoch may be rolled back, and begin an epoch 2 of its own, in one of two ways.
 func TestAnswersForAllPairsOfCopies(t *testing.T) {
+	t.Run("with ids", func(t *testing.T) { checkAllPairs(t, true) })
+	t.Run("without", func(t *testing.T) { checkAllPairs(t, false) })
+}
+
+func checkAllPairs(t *testing.T, identifies bool) {
 	var ledgers []ledger
-	for i, first := range prefixes(newLedger(), "set /a", "lock /lock", "acl /a", "delete /b", "fail", "create /d") {
+	for i, first := range prefixes(beginLedger(identifies), "set /a", "lock /lock", "acl /a", "delete /b", "fail", "create /d") {
 		ledgers = append(ledgers, first)
 		clock := int64(i+2) * 1_000_000
 		ledgers = append(ledgers, prefixes(first.elect(clock), "expire", "delete /c", "set /a", "acl /a", "set /a")...)
@@ -189,14 +222,16 @@ func TestAnswersForAllPairsOfCopies(t *testing.T) {
 			other := all[i]
 			pair := fmt.Sprintf("%s%s\nis asked about %s%s\n%+v", c.form, c.name, other.form, other.name, answer)
 			switch answer.Verdict {
-			case Yes:
+			case lineage.Yes:
 				require.True(t, c.contains(other.ledger) || c.hasEffectOf(other.ledger), pair)
-			case No:
+			case lineage.No:
 				// Without a log, the last change may be that of an ephemeral znode.
 				hasIt := marks[i].IsDated() || slices.ContainsFunc(c.records, func(r record.Record) bool { return r.Chain == other.last().Chain })
 				require.False(t, c.contains(other.ledger) && hasIt, pair)
-			case Unknown:
+			case lineage.Unknown:
 				require.False(t, c.form == asLog && other.form == asLog, "two logs can always be compared: %s", pair)
+				continues := slices.ContainsFunc(c.records, func(r record.Record) bool { return r.Chain == other.last().Chain })
+				require.False(t, identifies && continues && other.form != asRestored, "ids show an unbroken history: %s", pair)
 			}
 		}
 	}
@@ -205,9 +240,9 @@ func TestAnswersForAllPairsOfCopies(t *testing.T) {
 // hasEffectOf reports whether two histories differ only by writes that leave the same znodes behind, such as two deletions of
 // the same znode.
 func (l ledger) hasEffectOf(other ledger) bool {
-	want := surveyOf(other.state().Tree, nil).content
+	want := surveyOf(other.state().Tree).content
 	for n := len(l.records); n > 0; n-- {
-		if surveyOf(ledger{records: l.records[:n]}.state().Tree, nil).content == want {
+		if surveyOf(ledger{records: l.records[:n]}.state().Tree).content == want {
 			return true
 		}
 	}
@@ -216,17 +251,44 @@ func (l ledger) hasEffectOf(other ledger) bool {
 
 // The vectors are equal up to the change, and the log has turned over.
 func TestEpochNumberIsNoProof(t *testing.T) {
-	lost := newLedger().elect(2_000_000).then("set /a")
+	for identifies, want := range map[bool]Answer{
+		true:  {lineage.No, "this copy has another epoch with that number, so disks were rolled back"},
+		false: {lineage.Unknown, "later, unless disks were rolled back"},
+	} {
+		lost := beginLedger(identifies).elect(2_000_000).then("set /a")
+		mark := lost.examine(t, lost.store(t), asLog, nil).LastChange
+		reused := beginLedger(identifies).elect(3_000_000).then("set /a").then("set /a")
+		require.Equal(t, want, reused.examine(t, "", asSnapshot, []Mark{mark}).Answers[0])
+	}
+}
+
+// A virtual machine that is resumed with its memory continues its epoch.
+func TestLogOutweighsTheID(t *testing.T) {
+	lost := newLedger().then("set /a")
 	mark := lost.examine(t, lost.store(t), asLog, nil).LastChange
-	reused := newLedger().elect(3_000_000).then("set /a").then("set /a")
-	require.Equal(t, Unknown, reused.examine(t, "", asSnapshot, []Mark{mark}).Answers[0].Verdict)
+	resumed := newLedger()
+	resumed.clock += 500
+	resumed = resumed.then("set /b").then("set /b")
+	require.Equal(t, lineage.No, resumed.examine(t, resumed.store(t), asLog, []Mark{mark}).Answers[0].Verdict)
+}
+
+func TestEqualZnodesWithLowerSequenceNumbers(t *testing.T) {
+	for identifies, want := range map[bool]lineage.Verdict{true: lineage.No, false: lineage.Unknown} {
+		older := beginLedger(identifies).then("lock /lock")
+		ask := func(newer ledger) lineage.Verdict {
+			mark := newer.examine(t, "", asSnapshot, nil).LastChange
+			return older.examine(t, "", asSnapshot, []Mark{mark}).Answers[0].Verdict
+		}
+		require.Equal(t, want, ask(older.then("create /job").then("delete /job")))
+		require.Equal(t, lineage.Yes, ask(older.then("expire")))
+	}
 }
 
 func TestOldBackupIsFoundWithoutALog(t *testing.T) {
 	old := newLedger().elect(2_000_000).then("create /d").then("set /a")
 	mark := old.examine(t, "", asSnapshot, nil).LastChange
 	later := old.elect(3_000_000).then("set /a").then("acl /a")
-	require.Equal(t, Yes, later.examine(t, "", asSnapshot, []Mark{mark}).Answers[0].Verdict)
+	require.Equal(t, lineage.Yes, later.examine(t, "", asSnapshot, []Mark{mark}).Answers[0].Verdict)
 }
 
 func TestSessionThatExpiresAfterASnapshotIsNoChange(t *testing.T) {
@@ -246,7 +308,7 @@ func TestCreationWithThePathOfAnEphemeralZnodeIsAChange(t *testing.T) {
 	for _, step := range []string{"persist /job", "enqueue /job"} {
 		newer := older.then(step)
 		mark := newer.examine(t, newer.store(t), asLog, nil).LastChange
-		require.Equal(t, No, older.examine(t, older.store(t), asLog, []Mark{mark}).Answers[0].Verdict, step)
+		require.Equal(t, lineage.No, older.examine(t, older.store(t), asLog, []Mark{mark}).Answers[0].Verdict, step)
 	}
 }
 

@@ -1,14 +1,13 @@
 package copies
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 	"runtime"
-	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 	"github.com/zabkeeper/zabkeeper/migration/backup"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/zab"
-	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -19,74 +18,92 @@ type Report struct {
 	Answers    []Answer // for each wanted mark
 }
 
-// Verdict says whether a copy contains another one's last change.
-type Verdict string
-
-// The verdicts.
-const (
-	Yes     Verdict = "yes"
-	No      Verdict = "no"
-	Unknown Verdict = "unknown"
-)
-
-// Answer is a verdict, and for any but Yes its reason.
+// Answer says whether a copy contains another one's last change. Any verdict but Yes has a reason.
 type Answer struct {
-	Verdict Verdict
+	Verdict lineage.Verdict
 	Reason  string
 }
 
 // examined is a copy without its tree.
 type examined struct {
-	cluster    [16]byte
 	end        position
-	spans      []record.Span
-	incomplete bool // an import or a restore was interrupted
+	log        lineage.History
+	znodes     lineage.History
+	replaced   zxid.Zxid // see lineage.List
+	incomplete bool      // an import or a restore was interrupted
 	newest     *survey
 	history
 }
 
 // Examine describes the copy whose newest state is given, and says whether it contains the wanted changes. If dir is not
-// "", it names the directory of that state, whose log gives more exact results. Examine then takes the tree from the
-// argument 'state', to free its memory.
+// "", it names the directory of that state, whose older log gives more exact results. Examine may then take the tree from
+// the argument 'state', to free its memory.
 func Examine(state *backup.Loaded, dir string, wanted []Mark) Report {
+	var report Report
+	if cfg, err := zab.DecodeConfiguration(state.Config); err == nil {
+		report.Cluster = hex.EncodeToString(cfg.Cluster[:])
+	}
 	c := examined{
 		end:        positionOf(state.Zxid, state.Chain),
-		spans:      slices.Clone(state.Spans),
+		log:        state.History(),
+		znodes:     state.TreeHistory(),
+		replaced:   lineage.Read(state.Tree).Replaced,
 		incomplete: state.Complete() != nil,
-		newest:     surveyOf(state.Tree, wanted),
-	}
-	if cfg, err := zab.DecodeConfiguration(state.Config); err == nil {
-		c.cluster = cfg.Cluster
+		newest:     surveyOf(state.Tree),
 	}
 	isFollowing := isFilling(state.Tree) && !c.incomplete
 	c.evidence = make([]evidence, len(wanted))
-	if dir != "" {
+	c.lastChange = c.newest.lastChange(c.end)
+	if state.LastChange.Zxid != 0 {
+		c.lastChange = markOf(state.LastChange)
+	}
+	if dir != "" && (len(wanted) > 0 || !c.knowsLastChange()) && hasLog(dir) {
 		state.State = nil
+		gctune.Tighten()
 		runtime.GC() // now, and not when the next tree is almost complete
-		if h, ok := readHistory(dir, c.end, wanted); ok {
-			c.history = h
-		}
+		c.replay(dir, wanted)
 	}
-	if !c.hasChange || isFollowing {
-		c.lastChange = c.newest.lastChange(c.end)
+	if isFollowing {
+		c.lastChange, c.replacedAt = c.newest.lastChange(c.end), c.end.zxid
 	}
-	report := Report{Cluster: hex.EncodeToString(c.cluster[:]), LastChange: c.mark()}
+	if c.replacedAt > c.replaced && !c.incomplete { // the list of epochs does not know of that import or restore
+		c.znodes = lineage.History{Start: c.replacedAt, Ends: c.log.Ends}
+	}
+	report.LastChange = c.mark()
 	for i, m := range wanted {
 		report.Answers = append(report.Answers, c.answer(m, c.evidence[i]))
 	}
 	return report
 }
 
-func (c *examined) shortCluster() uint32 { return binary.BigEndian.Uint32(c.cluster[:]) }
+// knowsLastChange reports whether a replay of the older log could tell no more about the last change.
+func (c *examined) knowsLastChange() bool {
+	m := c.lastChange
+	isShownByZnode := m.source == fromZnode && c.newest.acls == 0 && c.znodes.Find(m.change.zxid).ID != 0
+	return !c.incomplete && (m.source == fromLog || isShownByZnode)
+}
 
-// mark completes the last change with what the newest tree shows.
+func (c *examined) replay(dir string, wanted []Mark) {
+	h, ok := readHistory(dir, c.end, wanted)
+	if !ok {
+		return
+	}
+	if !h.hasChange {
+		h.lastChange = c.lastChange
+	}
+	c.history = h
+}
+
+// mark completes the last change with what the list of epochs and the newest tree show.
 func (c *examined) mark() Mark {
 	m := c.lastChange
-	m.cluster = c.shortCluster()
+	m.changeRecord = c.znodes.Find(m.change.zxid)
+	m.throughRecord = c.log.Find(m.through.zxid)
+	if m.source == fromLog {
+		m.changeRecord = m.throughRecord
+	}
 	if !c.incomplete { // otherwise the change is the last one before the tree was replaced
-		m.witness = c.newest.epochs[m.change.zxid.Epoch()].witness
-		m.content = c.newest.content
-		m.acls = c.newest.acls
+		m.content, m.acls, m.created = c.newest.content, c.newest.acls, c.newest.created
 	}
 	return m
 }
@@ -94,73 +111,56 @@ func (c *examined) mark() Mark {
 func (c *examined) answer(m Mark, e evidence) Answer {
 	switch {
 	case m.IsZero():
-		return Answer{Verdict: Yes}
+		return Answer{Verdict: lineage.Yes}
 	case c.incomplete:
-		return Answer{Unknown, "the tree of this copy is incomplete"}
-	case !m.IsDated() && c.newest.content == m.content:
-		return Answer{Verdict: Yes} // only ephemeral znodes can have made a difference
+		return Answer{lineage.Unknown, "the tree of this copy is incomplete"}
+	case e.otherRecord: // this outweighs the id, which a machine keeps if it is resumed with its memory
+		return Answer{lineage.No, "this copy has another transaction with that zxid"}
 	}
 	e.addTree(m, c.newest)
-	isSameCluster := c.shortCluster() == m.cluster
-	restored := c.wasRestoredBetween(m.change.zxid, c.end.zxid)
-	replaced := restored || c.replacedAt > m.through.zxid
-	if isSameCluster && !replaced && c.has(m.through.zxid) {
-		// The epoch vector tells how far this copy has the epoch, but not from which leader.
-		e.reached = max(e.reached, c.endOf(m.change.zxid.Epoch()))
-		e.sameACLs = e.sameACLs || e.reached >= m.through.zxid
-	}
-	if e.proves(m) {
-		return Answer{Verdict: Yes}
+	change := c.znodes.Contains(m.changeRecord)
+	// Unless a log has shown the last change, the other copy may have set ACLs after it.
+	hasACLs := m.source == fromLog || m.acls == 0 || e.sameACLs
+	if e.passedThrough || c.znodes.Contains(m.throughRecord) == lineage.Yes || hasACLs && (change == lineage.Yes || e.hasChange) {
+		return Answer{Verdict: lineage.Yes}
 	}
 
+	// Without an id, the zxid in a znode may also be that of the ZooKeeper from which it was imported.
+	isOwnZxid := m.source == fromLog || m.changeRecord.ID != 0
 	switch {
-	case m.source == fromLog && !isSameCluster && !restored && c.replacedAt == 0:
-		return Answer{No, "this copy belongs to another cluster, and was not restored from that one"}
-	case e.otherRecord:
-		return Answer{No, "this copy has another transaction with that zxid"}
+	case m.source == fromLog && c.isUnrelatedTo(m):
+		return Answer{lineage.No, "this copy belongs to another cluster, and was not restored from that one"}
+	case change == lineage.No && isOwnZxid && c.znodes.Covers(m.changeRecord):
+		return Answer{lineage.No, "this copy has another epoch with that number, so disks were rolled back"}
+	case change == lineage.No && isOwnZxid:
+		return Answer{lineage.No, "the history of this copy lacks that transaction"}
+	case change == lineage.Yes && c.endsBefore(m):
+		return Answer{lineage.No, "this copy lacks a later change of an ACL"}
+	case !m.IsDated() && c.newest.content == m.content:
+		return Answer{lineage.Unknown, "this copy has the same znodes, but lower sequence numbers"}
 	case m.leavesZxid && c.newest.highest < m.change.zxid:
-		return Answer{No, "all changes of this copy are earlier"}
-	case m.leavesZxid && c.wasRestoredWithout(m.change.zxid):
-		return Answer{No, "this copy was restored from an earlier state"}
-	case isSameCluster && !replaced && c.lacks(m):
-		return Answer{No, "the history of this copy lacks that transaction"}
+		return Answer{lineage.No, "all changes of this copy are earlier"}
+	case m.leavesZxid && c.firstTree != nil && c.firstTree.highest < m.change.zxid && m.change.zxid < c.znodes.Start && c.wasRestored():
+		return Answer{lineage.No, "this copy was restored from an earlier state"}
+	case change == lineage.Unknown && c.znodes.Covers(m.changeRecord) && (hasACLs || c.znodes.Covers(m.throughRecord)):
+		return Answer{lineage.Unknown, "later, unless disks were rolled back"}
 	}
-	return Answer{Unknown, "neither the log nor the znodes of this copy show whether it has that change"}
+	return Answer{lineage.Unknown, "neither the log nor the znodes of this copy show whether it has that change"}
 }
 
-// restoreJump is the least number of epochs that a restore skips.
-const restoreJump = 1000
-
-// wasRestoredBetween reports whether a restore has replaced the tree between two zxids. The history may then have the
-// first of them, and the tree not.
-func (c *examined) wasRestoredBetween(from, to zxid.Zxid) bool {
-	for i := 1; i < len(c.spans); i++ {
-		epoch := c.spans[i].Epoch
-		if from.Epoch() < epoch && epoch <= to.Epoch() && epoch-c.spans[i-1].Epoch >= restoreJump {
-			return true
-		}
-	}
-	return false
+// isUnrelatedTo reports whether this copy belongs to another cluster than a mark, and has only ever had its own data.
+func (c *examined) isUnrelatedTo(m Mark) bool {
+	isOtherCluster := c.log.Find(c.end.zxid).Cluster != m.changeRecord.Cluster
+	return isOtherCluster && c.replaced == 0 && c.znodes.Start == c.log.Start
 }
 
-// wasRestoredWithout reports whether a restore after z has left a tree whose changes are all before z.
-func (c *examined) wasRestoredWithout(z zxid.Zxid) bool {
-	return c.firstTree != nil && c.firstTree.highest < z && c.wasRestoredBetween(z, c.firstTreeAt)
+// wasRestored reports whether the earliest known tree comes from a restore or an import of unknown origin.
+func (c *examined) wasRestored() bool {
+	return c.znodes.Start > c.log.Start && c.znodes.Start <= c.firstTreeAt
 }
 
-// endOf returns the last record that the history has of an epoch, or 0.
-func (c *examined) endOf(e zxid.Epoch) zxid.Zxid {
-	for _, span := range c.spans {
-		if span.Epoch == e {
-			return zxid.New(e, span.Last)
-		}
-	}
-	return 0
+// endsBefore reports whether this copy, which has a mark's change, has made no changes of its own since.
+func (c *examined) endsBefore(m Mark) bool {
+	isPrefix := lineage.Through(m.throughRecord).Contains(c.log.Find(c.end.zxid)) == lineage.Yes
+	return isPrefix || c.lastChange.source == fromLog && c.lastChange.change.zxid <= m.change.zxid
 }
-
-// has reports whether the history has a record with the zxid z.
-func (c *examined) has(z zxid.Zxid) bool { return c.endOf(z.Epoch()) >= z }
-
-// lacks reports whether the epoch vector rules out a change of the same cluster. The zxid in a znode may also be that of
-// the ZooKeeper from which it was imported, so only a replayed change is judged.
-func (c *examined) lacks(m Mark) bool { return m.source == fromLog && !c.has(m.change.zxid) }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/node/disk"
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -43,14 +45,16 @@ type Mark struct {
 	// leavesZxid is false for a change of an ACL, whose zxid no znode keeps.
 	leavesZxid bool
 
-	cluster uint32
-	// through is a record of that cluster at which the copy had all its changes.
+	// through is a record of the copy's cluster at which the copy had all its changes.
 	through position
-	// witness is an early change of the same epoch; zero if there is none. A copy that has it too got that epoch
-	// from the same leader.
-	witness stamp
-	content uint64 // see survey
-	acls    uint64
+	// These identify the two records. The first is zero if it is unknown which cluster made the change.
+	changeRecord, throughRecord lineage.Record
+
+	content, acls, created uint64 // see survey
+}
+
+func markOf(c disk.Change) Mark {
+	return Mark{change: stamp{c.Zxid, c.TimeMs}, source: fromLog, leavesZxid: !c.SetsACL, through: positionOf(c.Zxid, c.Chain)}
 }
 
 // IsZero reports whether no client has ever changed the copy's tree.
@@ -85,13 +89,16 @@ func (m Mark) fields() []uint64 {
 	return []uint64{
 		flags,
 		uint64(m.change.ms),
-		uint64(m.cluster),
-		uint64(m.through.zxid ^ m.change.zxid), // like the witness, it is usually close to the change, so this is short
+		uint64(m.changeRecord.Cluster),
+		uint64(m.changeRecord.ID),
+		// The two records are usually close together, so these are short.
+		uint64(m.through.zxid ^ m.change.zxid),
+		uint64(m.throughRecord.Cluster ^ m.changeRecord.Cluster),
+		uint64(m.throughRecord.ID ^ m.changeRecord.ID),
 		uint64(m.through.chain),
-		uint64(m.witness.zxid ^ m.change.zxid),
-		uint64(m.witness.ms ^ m.change.ms),
 		m.content,
 		m.acls,
+		m.created,
 	}
 }
 
@@ -109,7 +116,8 @@ func (m Mark) String() string {
 // LooksLikeMark reports whether a text is meant as a mark, and not as the address of a copy.
 func LooksLikeMark(text string) bool { return markPattern.MatchString(text) }
 
-var errNoMark = errors.New("that is not a whole mark; copy it from what 'zabkeeper backup verify' prints for the other copy")
+var errNoMark = errors.New("that is not a whole mark; copy it from what 'zabkeeper backup verify' prints for the other copy, " +
+	"and use the same version of zabkeeper for both")
 
 // ParseMark is the inverse of Mark.String.
 func ParseMark(text string) (Mark, error) {
@@ -127,11 +135,19 @@ func ParseMark(text string) (Mark, error) {
 	flags := next()
 	m := Mark{source: source(flags >> 1), leavesZxid: flags&1 != 0}
 	m.change = stamp{zxid.Zxid(z), int64(next())}
-	m.cluster = uint32(next())
-	m.through = position{zxid.Zxid(next() ^ z), uint32(next())}
-	m.witness = stamp{zxid.Zxid(next() ^ z), int64(next()) ^ m.change.ms}
+	m.changeRecord = lineage.Record{Cluster: lineage.Cluster(next()), ID: lineage.ID(next())}
+	if m.changeRecord.Cluster != 0 {
+		m.changeRecord.Zxid = m.change.zxid
+	}
+	m.throughRecord = lineage.Record{
+		Zxid:    zxid.Zxid(next() ^ z),
+		Cluster: lineage.Cluster(next()) ^ m.changeRecord.Cluster,
+		ID:      lineage.ID(next()) ^ m.changeRecord.ID,
+	}
+	m.through = position{m.throughRecord.Zxid, uint32(next())}
 	m.content = next()
 	m.acls = next()
+	m.created = next()
 	if m.String() != text { // this also compares the checksum
 		return Mark{}, errNoMark
 	}

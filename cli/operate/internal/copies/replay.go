@@ -2,6 +2,7 @@ package copies
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -45,6 +46,12 @@ type history struct {
 }
 
 var errReachedEnd = errors.New("the log has reached the newest state")
+
+// hasLog is false for a backup that is only a snapshot.
+func hasLog(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "log"))
+	return err == nil
+}
 
 // readHistory returns false if the log in dir does not lead to the record 'end'.
 func readHistory(dir string, end position, wanted []Mark) (history, bool) {
@@ -100,7 +107,7 @@ func (r *replay) add(rec record.Record) {
 		}
 	}
 	if r.state != nil {
-		r.apply(rec, &txn, isTransaction)
+		r.apply(rec)
 	}
 }
 
@@ -142,7 +149,7 @@ func isFilling(t *tree.Tree) bool {
 
 // noteTree takes the last change from the tree, which no replayed transaction has produced.
 func (r *replay) noteTree() {
-	s := surveyOf(r.state.Tree, r.wanted)
+	s := surveyOf(r.state.Tree)
 	r.history.lastChange = s.lastChange(positionOf(r.state.Zxid, r.state.Chain))
 	r.history.hasChange = true
 	for i, m := range r.wanted {
@@ -152,23 +159,16 @@ func (r *replay) noteTree() {
 	r.replacing = false
 }
 
-func (r *replay) apply(rec record.Record, txn *tree.Transaction, isTransaction bool) {
-	t := r.state.Tree
-	mayChange := isTransaction && writesLastingZnode(t, txn)
-	before := t.Digest()
-	r.state.Apply(rec, nil)
+func (r *replay) apply(rec record.Record) {
+	var change disk.Change
+	change.Apply(r.state, rec)
 	switch {
 	case r.state.Err() != nil:
 		r.forget()
-	case r.replacing && !isFilling(t):
+	case r.replacing && !isFilling(r.state.Tree):
 		r.noteTree()
-	case mayChange && t.Digest() != before:
-		r.history.lastChange = Mark{
-			change:     stamp{rec.Zxid, txn.TimeMs},
-			source:     fromLog,
-			leavesZxid: txn.Op != tree.OpSetACL,
-			through:    positionOf(rec.Zxid, rec.Chain),
-		}
+	case change.Zxid != 0:
+		r.history.lastChange = markOf(change)
 	}
 }
 
@@ -182,39 +182,4 @@ func replacesZnodes(txn *tree.Transaction) bool {
 	reader := wire.NewReader(txn.Body)
 	request.Decode(&reader)
 	return slices.Contains([]wire.MirrorStep{wire.MirrorClear, wire.MirrorNodes, wire.MirrorTransactions, wire.MirrorFinish}, request.Step)
-}
-
-// writesLastingZnode reports whether a client's transaction, which is not applied yet, asks to write a znode that is not ephemeral.
-func writesLastingZnode(t *tree.Tree, txn *tree.Transaction) bool {
-	switch txn.Op {
-	case tree.OpCreateSession, tree.OpAttachSession, tree.OpCloseSession, tree.OpReap, tree.OpReconfig, tree.OpSetFormat, tree.OpMirror:
-		return false
-	default: // a client's operation on znodes
-	}
-	for step := range txn.Steps {
-		if isCheck(step.Op) || belongsToServers(step.Path) {
-			continue
-		}
-		if !writesEphemeral(t, step) {
-			return true
-		}
-	}
-	return false
-}
-
-// writesEphemeral reports whether a step can write nothing but an ephemeral znode. The tree does not tell that for a creation,
-// whose path may get a sequence number, or be freed by an earlier step.
-func writesEphemeral(t *tree.Tree, step *tree.Step) bool {
-	switch step.Op {
-	case wire.OpCreateParents:
-		return false // the missing parents of an ephemeral znode are not ephemeral
-	case wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateIfNotExists:
-		return step.Flags.Ephemeral()
-	default:
-		return t.IsEphemeral(string(step.Path))
-	}
-}
-
-func isCheck(op wire.OpCode) bool {
-	return op == wire.OpCheck || op == wire.OpCheckNotExists || op == wire.OpCheckCzxid
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"iter"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -62,6 +63,11 @@ func (l Linearizable) Children(ctx context.Context, path string) ([]string, Stat
 // the extension.
 func (l Linearizable) ListPage(ctx context.Context, path string, o PageOptions) (Page, error) {
 	return l.c.listPage(ctx, path, o, l.c.newLinearizable(wire.OpListPage))
+}
+
+// Pages is the linearizable form of Client.Pages, with no fallback either. Each page is linearizable by itself.
+func (l Linearizable) Pages(ctx context.Context, path string, o PageOptions) iter.Seq2[Page, error] {
+	return pages(o, func(o PageOptions) (Page, error) { return l.ListPage(ctx, path, o) })
 }
 
 // MultiRead is the linearizable form of Client.MultiRead.

@@ -36,17 +36,53 @@ type Page struct {
 	Stat     Stat
 }
 
-// ListPage returns one page of a znode's children. To get the next page, set After
-// to the last name of this one. If the server does not have the extension, ListPage
-// reads the whole list, and each Stat separately.
-func (c *Client) ListPage(ctx context.Context, path string, o PageOptions) (Page, error) {
-	req := c.newRequest(wire.OpListPage)
-	req.needs = wire.ExtensionsOf(wire.OpListPage)
-	page, err := c.listPage(ctx, path, o, req)
-	if errors.Is(err, ErrUnsupported) {
-		return c.pageFromFullList(ctx, path, o)
+// ListPage returns one page of a znode's children. If the server does not have the extension, ListPage reads the whole
+// list, and each Stat separately. So use Pages for more than one page.
+func (c *Client) ListPage(ctx context.Context, path string, o PageOptions) (page Page, err error) {
+	for page, err = range c.Pages(ctx, path, o) {
+		break
 	}
 	return page, err
+}
+
+// Pages iterates over the pages of a znode's children, of which there is at least one. It fetches a page only when the
+// loop needs it. If the server does not have the extension, Pages reads the whole list once. An error ends the loop.
+func (c *Client) Pages(ctx context.Context, path string, o PageOptions) iter.Seq2[Page, error] {
+	return func(yield func(Page, error) bool) {
+		var whole *fullList
+		pages(o, func(o PageOptions) (Page, error) {
+			if whole == nil {
+				req := c.newRequest(wire.OpListPage)
+				req.needs = wire.ExtensionsOf(wire.OpListPage)
+				if page, err := c.listPage(ctx, path, o, req); !errors.Is(err, ErrUnsupported) {
+					return page, err
+				}
+				names, stat, err := c.Children2(ctx, path)
+				if err != nil {
+					return Page{}, err
+				}
+				whole = &fullList{path, names, stat}
+			}
+			return c.pageOf(ctx, whole, o)
+		})(yield)
+	}
+}
+
+// pages iterates over the pages that fetch returns, each of which begins after the one before it.
+func pages(first PageOptions, fetch func(PageOptions) (Page, error)) iter.Seq2[Page, error] {
+	return func(yield func(Page, error) bool) {
+		for o := first; ; {
+			page, err := fetch(o)
+			if err != nil || !page.More {
+				yield(page, err)
+				return
+			}
+			o.After = page.Children[len(page.Children)-1].Name // first, because the loop may reorder the page
+			if !yield(page, nil) {
+				return
+			}
+		}
+	}
 }
 
 func (c *Client) listPage(ctx context.Context, path string, o PageOptions, req *request) (Page, error) {
@@ -78,20 +114,23 @@ func (c *Client) listPage(ctx context.Context, path string, o PageOptions, req *
 	return page, nil
 }
 
-// pageFromFullList reads the whole list and cuts the page out of it.
-func (c *Client) pageFromFullList(ctx context.Context, path string, o PageOptions) (Page, error) {
-	names, stat, err := c.Children2(ctx, path)
-	if err != nil {
-		return Page{}, err
-	}
+// fullList has all children of a znode, sorted, as a server without the extension returns them.
+type fullList struct {
+	path  string
+	names []string
+	stat  Stat
+}
+
+// pageOf cuts a page out of the list.
+func (c *Client) pageOf(ctx context.Context, whole *fullList, o PageOptions) (_ Page, err error) {
 	for {
-		page := cutPage(names, o)
-		page.Stat = stat
+		page := cutPage(whole.names, o)
+		page.Stat = whole.stat
 		if !o.Stats || len(page.Children) == 0 {
 			return page, nil
 		}
 		o.After = page.Children[len(page.Children)-1].Name
-		if page.Children, err = c.withStats(ctx, path, page.Children); err != nil {
+		if page.Children, err = c.withStats(ctx, whole.path, page.Children); err != nil {
 			return Page{}, err
 		}
 		// If all children of this page were deleted in the meantime, cut the next page. An empty page would give the
@@ -143,8 +182,7 @@ func (c *Client) withStats(ctx context.Context, path string, children []Child) (
 // deleted in the meantime may be missing. An error ends the loop.
 func (c *Client) AllChildren(ctx context.Context, path string, o PageOptions) iter.Seq2[Child, error] {
 	return func(yield func(Child, error) bool) {
-		for {
-			page, err := c.ListPage(ctx, path, o)
+		for page, err := range c.Pages(ctx, path, o) {
 			if err != nil {
 				yield(Child{}, err)
 				return
@@ -153,10 +191,6 @@ func (c *Client) AllChildren(ctx context.Context, path string, o PageOptions) it
 				if !yield(child, nil) {
 					return
 				}
-				o.After = child.Name
-			}
-			if !page.More {
-				return
 			}
 		}
 	}
@@ -165,18 +199,16 @@ func (c *Client) AllChildren(ctx context.Context, path string, o PageOptions) it
 // ListAll returns the names of a znode's children, sorted, and its Stat. Unlike Children2 it reads pages, so
 // that it can list any number of children; changes between two pages may be missing, as with AllChildren.
 func (c *Client) ListAll(ctx context.Context, path string) ([]string, Stat, error) {
-	names, o := []string{}, PageOptions{}
-	for {
-		page, err := c.ListPage(ctx, path, o)
+	names := []string{}
+	var stat Stat
+	for page, err := range c.Pages(ctx, path, PageOptions{}) {
 		if err != nil {
 			return nil, Stat{}, err
 		}
 		for _, child := range page.Children {
 			names = append(names, child.Name)
 		}
-		if !page.More {
-			return names, page.Stat, nil
-		}
-		o.After = names[len(names)-1]
+		stat = page.Stat
 	}
+	return names, stat, nil
 }

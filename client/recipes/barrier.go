@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -101,8 +102,8 @@ func (b *DoubleBarrier) awaitOpening(ctx context.Context) (open bool, err error)
 	return e.Type == client.EventCreated, err
 }
 
-// barrierState returns whether the barrier is open, and the members that entered before it was opened.
-func (b *DoubleBarrier) barrierState(ctx context.Context) (open bool, inside []string, err error) {
+// barrierState returns whether the barrier is open, and up to 'limit' of the members that entered before it was opened.
+func (b *DoubleBarrier) barrierState(ctx context.Context, limit int) (open bool, inside []string, err error) {
 	_, opened, err := read(ctx, b.c, child(b.path, readyName))
 	if errors.Is(err, client.ErrNoNode) {
 		return false, nil, nil
@@ -119,6 +120,9 @@ func (b *DoubleBarrier) barrierState(ctx context.Context) (open bool, inside []s
 		if err == nil && entered.Czxid < opened.Czxid {
 			inside = append(inside, name)
 		}
+		if len(inside) == limit {
+			break
+		}
 	}
 	return true, inside, err
 }
@@ -126,7 +130,7 @@ func (b *DoubleBarrier) barrierState(ctx context.Context) (open bool, inside []s
 // closeIfAbandoned closes the barrier if it is still open and all participants that passed it are gone. If such a
 // barrier stayed open, the next round would begin early.
 func (b *DoubleBarrier) closeIfAbandoned(ctx context.Context) error {
-	open, inside, err := b.barrierState(ctx)
+	open, inside, err := b.barrierState(ctx, 1)
 	if err != nil || !open || len(inside) > 0 {
 		return err
 	}
@@ -163,22 +167,40 @@ func (b *DoubleBarrier) leave(ctx context.Context) error {
 	// If our znode is missing, our session has expired. New members may then belong to the next round, so wait only for
 	// those that entered before the barrier opened.
 	if !slices.Contains(members, b.ownName) {
-		if _, members, err = b.barrierState(ctx); err != nil {
+		if _, members, err = b.barrierState(ctx, math.MaxInt); err != nil {
 			return err
 		}
 	}
 	if err := remove(ctx, b.c, child(b.path, b.ownName)); err != nil {
 		return err
 	}
-	for _, name := range members {
-		if err := untilGone(ctx, b.c, child(b.path, name)); err != nil {
-			return err
-		}
+	if err := b.untilAllGone(ctx, members); err != nil {
+		return err
 	}
 	// Every participant deletes the znode "ready" here. kazoo deletes it earlier, before it waits for the others.
 	return remove(ctx, b.c, child(b.path, readyName))
 }
 
+// untilAllGone waits for one of the given members, and then skips all that have left in the meantime. The names are random, so
+// each wait halves the rest on average, in whatever order the members leave.
+func (b *DoubleBarrier) untilAllGone(ctx context.Context, awaited []string) error {
+	for len(awaited) > 0 {
+		if err := untilGone(ctx, b.c, child(b.path, awaited[0])); err != nil {
+			return err
+		}
+		present, err := b.members(ctx)
+		if err != nil {
+			return err
+		}
+		awaited = slices.DeleteFunc(awaited[1:], func(name string) bool {
+			_, found := slices.BinarySearch(present, name)
+			return !found
+		})
+	}
+	return nil
+}
+
+// members returns the names of the participants, sorted.
 func (b *DoubleBarrier) members(ctx context.Context) ([]string, error) {
 	names, err := children(ctx, b.c, b.path)
 	return slices.DeleteFunc(names, func(name string) bool { return !isPlainID(name) }), err

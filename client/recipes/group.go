@@ -2,9 +2,6 @@ package recipes
 
 import (
 	"context"
-	"errors"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 
@@ -42,7 +39,7 @@ type Group struct {
 // NewGroup returns the group at path. identifier is what other members see of this
 // participant after Join.
 func NewGroup(c *client.Client, path, identifier string) *Group {
-	return &Group{c: c, path: path, identifier: identifier, ownName: newID() + infixParty, identifiers: map[string]string{}}
+	return &Group{c: c, path: path, identifier: identifier, ownName: newID() + infixParty}
 }
 
 // ID returns this participant's Member.ID.
@@ -134,26 +131,30 @@ func (g *Group) watching() bool {
 	}
 }
 
+// describe returns the members among the children. It reads only those that it has not seen, and forgets those that have left.
 func (g *Group) describe(ctx context.Context, names []string) ([]Member, error) {
+	identifiers := make(map[string]string, len(names))
+	var unseen []string
+	for _, name := range names {
+		if identifier, seen := g.identifiers[name]; seen {
+			identifiers[name] = identifier
+		} else if strings.Contains(name, infixParty) {
+			unseen = append(unseen, name)
+		}
+	}
+	joined, err := readChildren(ctx, g.c, g.path, unseen)
+	if err != nil {
+		return nil, err
+	}
+	for _, member := range joined {
+		identifiers[member.name] = member.data
+	}
+	g.identifiers = identifiers
 	var members []Member
 	for _, name := range names {
-		if !strings.Contains(name, infixParty) {
-			continue
+		if identifier, isMember := identifiers[name]; isMember {
+			members = append(members, Member{name, identifier})
 		}
-		identifier, seen := g.identifiers[name]
-		if !seen {
-			data, _, err := read(ctx, g.c, child(g.path, name))
-			if errors.Is(err, client.ErrNoNode) {
-				continue
-			}
-			if err != nil {
-				return nil, err
-			}
-			identifier = string(data)
-			g.identifiers[name] = identifier
-		}
-		members = append(members, Member{name, identifier})
 	}
-	maps.DeleteFunc(g.identifiers, func(name, _ string) bool { return !slices.Contains(names, name) })
 	return members, nil
 }

@@ -91,8 +91,7 @@ func deleteIdlePaths(ctx context.Context, c *client.Client, parent string) {
 // sweep goes through the children of parent, and deletes the idle paths beyond the limit.
 func sweep(ctx context.Context, c *client.Client, parent string) {
 	var idle []*idlePath
-	for o := (client.PageOptions{Limit: readBatch, Stats: true}); ; {
-		page, err := c.ListPage(ctx, parent, o)
+	for page, err := range c.Pages(ctx, parent, client.PageOptions{Limit: readBatch, Stats: true}) {
 		if err != nil {
 			return
 		}
@@ -106,10 +105,6 @@ func sweep(ctx context.Context, c *client.Client, parent string) {
 			all.Wait()
 			idle = idle[:idleKept]
 		}
-		if !page.More {
-			return
-		}
-		o.After = page.Children[len(page.Children)-1].Name
 	}
 }
 

@@ -5,9 +5,11 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 const idLength = 32
@@ -100,18 +102,38 @@ func read(ctx context.Context, c *client.Client, path string) (data []byte, stat
 	return data, stat, err
 }
 
-// readAllData returns the data of the given children. It skips those that no longer exist.
-func readAllData(ctx context.Context, c *client.Client, path string, names []string) ([]string, error) {
-	texts := make([]string, 0, len(names))
-	for _, name := range names {
-		data, _, err := read(ctx, c, child(path, name))
+// readBatch is how many znodes, such as a room's messages, a recipe reads concurrently.
+const readBatch = 64
+
+// childData is the data of a child.
+type childData struct{ name, data string }
+
+// readChildren returns the data of the given children, in their order. It skips those that no longer exist.
+func readChildren(ctx context.Context, c *client.Client, path string, names []string) ([]childData, error) {
+	found := make([]childData, len(names))
+	err := parallel.UntilError(len(names), readBatch, func(i int) error {
+		data, _, err := read(ctx, c, child(path, names[i]))
 		if errors.Is(err, client.ErrNoNode) {
-			continue
+			return nil
 		}
-		if err != nil {
-			return nil, err
-		}
-		texts = append(texts, string(data))
+		found[i] = childData{names[i], string(data)}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(found, func(d childData) bool { return d.name == "" }), nil
+}
+
+// readAllData is like readChildren, but returns only the data.
+func readAllData(ctx context.Context, c *client.Client, path string, names []string) ([]string, error) {
+	found, err := readChildren(ctx, c, path, names)
+	if err != nil {
+		return nil, err
+	}
+	texts := make([]string, len(found))
+	for i, d := range found {
+		texts[i] = d.data
 	}
 	return texts, nil
 }

@@ -319,9 +319,6 @@ func (r *Room) deliverMissed(ctx context.Context, c *client.Client) error {
 	return nil
 }
 
-// readBatch is how many znodes, such as a room's messages, a recipe reads concurrently.
-const readBatch = 64
-
 // deliver reads the given messages, which must be the next ones in order, and delivers them.
 func (r *Room) deliver(ctx context.Context, c *client.Client, names []string) error {
 	texts, errs := make([][]byte, len(names)), make([]error, len(names))

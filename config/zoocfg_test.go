@@ -320,3 +320,12 @@ func TestZooCfgOperators(t *testing.T) {
 		t.Errorf("on Java's command line: got %+v, %v, %v", c, warnings, err)
 	}
 }
+
+func TestWarningsOfUnknownKeysAreCapped(t *testing.T) {
+	_, warnings, err := parseZooCfgWith(strings.Repeat("2027-01-05 INFO started\n", 1000) + "initLimt=10\nleaderServes=no\n")
+	require.NoError(t, err)
+	require.Len(t, warnings, warningsMax+3)
+	for _, want := range []string{"further ones are not listed", "did you mean initLimit?", "leaderServes"} {
+		require.ErrorContains(t, Problems(warnings), want)
+	}
+}

@@ -44,14 +44,21 @@ func (z *zooCfg) collect(file string, text []byte) {
 	}
 }
 
+// warningsMax is the number of warnings after which unknown keys are not listed. A log that is taken for a zoo.cfg has one in each line.
+const warningsMax = 30
+
 // warnOfUnknownKey warns about a line with an unknown key. It suggests the key in the argument 'meant', unless that is
-// empty.
+// empty. A misspelled key is always named, because its setting is missing.
 func (z *zooCfg) warnOfUnknownKey(p property, meant string) {
-	fix := ""
-	if meant != "" {
-		fix = "did you mean " + meant + "?"
+	const more = "unknown key; further ones are not listed"
+	switch {
+	case meant != "":
+		z.warn(p, "unknown key", "did you mean "+meant+"?")
+	case len(z.warnings) < warningsMax:
+		z.warn(p, "unknown key", "")
+	case !slices.ContainsFunc(z.warnings, func(w Problem) bool { return w.What == more }):
+		z.warn(p, more, "")
 	}
-	z.warn(p, "unknown key", fix)
 }
 
 // nearestKey returns the key that an operator may have meant.

@@ -108,10 +108,12 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 		return 0, err
 	}
 	// Use at most half of the free disk space, so that the transaction log can still grow.
-	if n, err := io.Copy(f, io.LimitReader(r, free/2)); err != nil || n == free/2 {
-		return 0, errors.Join(errors.New("the snapshot is incomplete, or larger than half of the free disk space"), err)
+	upload := &io.LimitedReader{R: r, N: free / 2}
+	// The file is checked as it arrives, so a wrong one is refused at its first bytes.
+	zxid, err := readSnapshot(io.TeeReader(upload, f), files.Discard{})
+	if upload.N == 0 {
+		return 0, errors.New("the snapshot is larger than half of the free disk space")
 	}
-	zxid, err := readSnapshotFromStart(f, files.Discard{})
 	if err != nil {
 		return 0, err
 	}
@@ -122,7 +124,10 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 	copier.Replace = true
 	defer copier.Close()
 	err = copier.Restore(&migration.Restoration{Zxid: zxid, Wait: migration.DefaultWait, Fill: func(into zookeeper.Receiver) error {
-		_, err := readSnapshotFromStart(f, into)
+		if _, err := f.Seek(0, io.SeekStart); err != nil {
+			return err
+		}
+		_, err := readSnapshot(f, into)
 		return err
 	}})
 	if err != nil {
@@ -131,9 +136,6 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 	return zxid, nil
 }
 
-func readSnapshotFromStart(f *os.File, to zookeeper.Receiver) (zxid int64, err error) {
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return 0, err
-	}
-	return files.ReadSnapshot(bufio.NewReaderSize(f, 1<<18), to)
+func readSnapshot(r io.Reader, to zookeeper.Receiver) (zxid int64, err error) {
+	return files.ReadSnapshot(bufio.NewReaderSize(r, 1<<18), to)
 }

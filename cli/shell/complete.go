@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // completionTimeout bounds how long a key press waits for the server.
@@ -21,10 +22,10 @@ const completionsMax = 500
 // several and they share no more letters.
 func (sh *shell) complete(ctx context.Context, out io.Writer, line string, pos int) (string, int, bool) {
 	before := line[:pos]
-	start := strings.LastIndexAny(before, " \t") + 1
-	word := before[start:]
+	word, start := lastWord(before)
 	name, _ := cutWord(strings.TrimLeft(before, " \t"))
 	var found []string
+	asTyped := func(text string) string { return text }
 	switch {
 	case strings.TrimSpace(before[:start]) == "" || name == "help":
 		for _, c := range commands() {
@@ -35,7 +36,7 @@ func (sh *shell) complete(ctx context.Context, out io.Writer, line string, pos i
 	case strings.HasPrefix(word, "-"):
 		found = commandNamed(name).flagWords(word)
 	default:
-		found = sh.completePath(ctx, word)
+		found, asTyped = sh.completePath(ctx, word), quote
 	}
 	if len(found) == 0 {
 		return line, pos, true
@@ -48,11 +49,24 @@ func (sh *shell) complete(ctx context.Context, out io.Writer, line string, pos i
 		}
 		longest = strings.ToValidUTF8(longest[:n], "")
 	}
-	if longest == word && len(found) > 1 {
+	// The line is shown as it is, so the word ends before a character that could control the terminal.
+	if i := strings.IndexFunc(longest, isUnprintable); i >= 0 {
+		longest = longest[:i]
+	}
+	if len(longest) > len(word) {
+		typed := asTyped(longest)
+		return before[:start] + typed + line[pos:], start + len(typed), true
+	}
+	if len(found) > 1 || found[0] != word {
+		for i := range found {
+			found[i] = wording.PrintableLine(asTyped(found[i]))
+		}
 		_, _ = fmt.Fprintln(out, strings.Join(found, "  "))
 	}
-	return before[:start] + longest + line[pos:], start + len(longest), true
+	return line, pos, true
 }
+
+func isUnprintable(r rune) bool { return wording.PrintableLine(string(r)) != string(r) }
 
 func (sh *shell) completePath(ctx context.Context, word string) []string {
 	if sh.client == nil {

@@ -54,7 +54,7 @@ func runEdit(ctx context.Context, sh *shell, in *input) (result, error) {
 		return res, nil
 	case !hasText(file, before):
 		keep = true
-		return res, withNote(err, "your text is in %s; to store it anyway: set --file %s %s", file, quote(file), quote(path))
+		return res, withNote(err, "your text is in %s; to store it anyway: set --file %s %s", file, sh.quote(file), sh.quote(path))
 	case hasOtherFiles(dir): // such as the unsaved text of an editor that has crashed
 		keep = true
 		return res, withNote(err, "the editor's files are in %s", dir)

@@ -125,11 +125,13 @@ func (sh *shell) hint(ctx context.Context, c *command, in *input, err error) str
 		return fmt.Sprintf("; create %s, the root of this connection, first", sh.cluster.Chroot)
 	case errors.Is(err, client.ErrNoNode) && c.name == "set" && len(in.args) > 1 && !strings.HasPrefix(in.typed, "/") &&
 		strings.HasPrefix(in.args[1], "/"):
-		return fmt.Sprintf("; did you mean set %s %s?", in.args[1], quote(in.typed))
+		return fmt.Sprintf("; did you mean set %s %s?", sh.quote(in.args[1]), sh.quote(in.typed))
 	case errors.Is(err, client.ErrNoNode) && c.name == "find" && len(in.args) == 1 && !strings.HasPrefix(in.typed, "/"):
-		return fmt.Sprintf("; did you mean find / %s?", quote(in.typed))
+		return fmt.Sprintf("; did you mean find / %s?", sh.quote(in.typed))
 	case errors.Is(err, client.ErrNoNode) && cluster.HasPort(in.typed):
-		return fmt.Sprintf("; for a server, write --server %s", in.typed)
+		return fmt.Sprintf("; for a server, write --server %s", sh.quote(in.typed))
+	case errors.Is(err, client.ErrLimitExceeded) && (c.name == "create" || c.name == "put") && in.bool("parents"):
+		return "; the paths of all new parents together may have 1 MiB, so create the upper ones first"
 	case errors.Is(err, client.ErrTooLarge):
 		return "; if the servers accept more (frame_bytes_max, jute.maxbuffer), set $" + cluster.FrameVariable + " too"
 	case errors.Is(err, client.ErrNoNode) && in.typed != "":

@@ -202,13 +202,13 @@ func listPages(ctx context.Context, sh *shell, in *input) (result, error) {
 		return result{}, &usageError{"give either --limit or --page, above 0"}
 	}
 	o.Limit = max(o.Limit, size)
-	list := sh.client.ListPage
+	pages := sh.client.Pages
 	if in.bool("linearizable") {
-		list = sh.client.Linearizable().ListPage
+		pages = sh.client.Linearizable().Pages
 	}
 	all := []any{}
-	for {
-		page, err := list(ctx, in.args[0], o)
+	var last client.Page
+	for page, err := range pages(ctx, in.args[0], o) {
 		if err != nil {
 			return result{}, err
 		}
@@ -219,19 +219,20 @@ func listPages(ctx context.Context, sh *shell, in *input) (result, error) {
 			} else {
 				text.WriteString(childText(child, o.Stats))
 			}
-			o.After = child.Name
 		}
 		if _, err = io.WriteString(sh.out, text.String()); err != nil {
 			return result{}, err
 		}
-		if page.More && !singlePage {
-			continue
+		last = page
+		if singlePage {
+			break
 		}
-		if page.More && sh.format == console.Text {
-			_, _ = fmt.Fprintf(sh.Stderr, "there are more; continue with --after %s\n", quote(o.After))
-		}
-		return withStat(in, "", map[string]any{"path": in.args[0], "children": all, "more": page.More}, page.Stat), nil
 	}
+	if last.More && sh.format == console.Text {
+		after := last.Children[len(last.Children)-1].Name
+		_, _ = fmt.Fprintf(sh.Stderr, "there are more; continue with --after %s\n", sh.quote(after))
+	}
+	return withStat(in, "", map[string]any{"path": in.args[0], "children": all, "more": last.More}, last.Stat), nil
 }
 
 func childText(c client.Child, stats bool) string {

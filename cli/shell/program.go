@@ -288,5 +288,6 @@ func (sh *shell) pathsFor(ctx context.Context, word string) []string {
 	if err := sh.interruptible(ctx, sh.timeout, sh.connect); err != nil {
 		return nil
 	}
-	return sh.completePath(ctx, word)
+	// The user's shell shows the candidates as they are.
+	return slices.DeleteFunc(sh.completePath(ctx, word), func(path string) bool { return strings.ContainsFunc(path, isUnprintable) })
 }

@@ -34,7 +34,7 @@ func (sh *shell) warnOfNestedQuotas(ctx context.Context, path string) {
 		_, exists, err := sh.client.Exists(ctx, quotaRoot+above+quotaLimits)
 		if exists || errors.Is(err, client.ErrNoAuth) {
 			printWarnings(sh.Stderr, fmt.Sprintf("the quota of %s no longer limits writes in %s, because %s; "+
-				"to undo that, run: delquota %s", above, path, rule, quote(path)))
+				"to undo that, run: delquota %s", above, path, rule, sh.quote(path)))
 			break
 		}
 	}

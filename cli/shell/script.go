@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
@@ -23,6 +24,11 @@ const (
 	partialEffect = "it is unknown how much of that line took effect"
 )
 
+// nonsenseMax is how many lines without a command may begin a script. Blank lines and comments do not count.
+const nonsenseMax = 30
+
+var errNoScript = fmt.Errorf("none of the first %d lines is a command, so this does not seem to be a script", nonsenseMax)
+
 // runScript runs the lines of a script. Ctrl-C ends the script, and so does the loss of all servers.
 func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 	// Catch Ctrl-C between two commands, where it would otherwise end the process without a message. Do so only for a
@@ -36,6 +42,7 @@ func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 	lines.Buffer(nil, lineBytesMax)
 	lines.Split(textfile.Lines())
 	at := scriptPosition{line: 1}
+	nonsense, hasCommand := 0, false
 	for ; !sh.quit && lines.Scan(); at.line++ {
 		if len(interrupts) > 0 {
 			return console.Exit(console.StatusFailed, at.stopped(errInterrupted, noEffect))
@@ -43,6 +50,14 @@ func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 		err := sh.execute(ctx, lines.Text())
 		if status, reason := sh.reasonToStop(lines.Text(), err); reason != nil {
 			return console.Exit(status, at.stopped(reason, effectOf(err)))
+		}
+		name, _ := cutWord(strings.TrimSpace(lines.Text()))
+		hasCommand = hasCommand || commandNamed(name) != nil
+		if !hasCommand && err != nil {
+			nonsense++
+		}
+		if nonsense == nonsenseMax {
+			return console.Exit(console.StatusFailed, at.stopped(errNoScript, noEffect))
 		}
 		if explained, ok := errors.AsType[*explainedError](err); ok && explained.unknown {
 			at.unanswered = at.line

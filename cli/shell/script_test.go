@@ -92,3 +92,33 @@ func TestAWriteThatCannotBeRepeatedHasAnUnknownOutcome(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAFileWithoutCommandsEndsEarly(t *testing.T) {
+	log := strings.Repeat("2027-01-05 INFO started\n", 100)
+	for start, ends := range map[string]bool{
+		log:                                  true,
+		"ls /\n" + log:                       false,
+		strings.Repeat("# licence\n\n", 100): false,
+	} {
+		s, addr := newServer(t)
+		sh, _ := newInteractive(t, addr)
+		sh.Stderr = io.Discard
+		sh.Stdin = strings.NewReader(start + "create /end\n")
+		err := sh.run(t.Context(), nil)
+		_, created := s.Data("/end")
+		require.Equal(t, !ends, created, "%.20s", start)
+		if ends {
+			require.ErrorContains(t, err, "stopped at line 30; "+noEffect)
+		}
+	}
+}
+
+func TestALineInAnotherEncodingFails(t *testing.T) {
+	s, addr := newServer(t)
+	sh, _ := newInteractive(t, addr)
+	sh.strict = true
+	sh.Stdin = strings.NewReader("# M\xfcller's file\ncreate /name M\xfcller\n")
+	require.ErrorContains(t, sh.run(t.Context(), nil), "stopped at line 2; "+noEffect)
+	_, created := s.Data("/name")
+	require.False(t, created)
+}

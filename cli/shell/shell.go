@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
@@ -225,6 +226,9 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 			hint += didYouMean(name)
 		}
 		return sh.fail(wording.Excerpt(name), &usageError{"no such command" + hint})
+	}
+	if !utf8.ValidString(line) {
+		return sh.fail(name, errors.New("this line is not valid UTF-8; save the file as UTF-8, or pass binary data with --file"))
 	}
 	words, err := c.split(rest)
 	if err != nil {

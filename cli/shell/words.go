@@ -3,6 +3,8 @@ package shell
 import (
 	"errors"
 	"strings"
+
+	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 )
 
 // lineBytesMax is the longest line of a script: more than the data that a
@@ -91,4 +93,30 @@ func quote(w string) string {
 		}
 	}
 	return b.String()
+}
+
+// quote quotes a word of advice for the place where the user will paste it: their own shell, or ours.
+func (sh *shell) quote(word string) string {
+	if sh.mode == oneCommand {
+		return usershell.Quote(word)
+	}
+	return quote(word)
+}
+
+// lastWord returns the word that is being typed at the end of a line, and where it begins. Its quotation mark may still be open.
+func lastWord(line string) (word string, start int) {
+	for _, closing := range []string{"", "'", `"`} {
+		// The letter makes a word even after a space.
+		whole := line + "x" + closing
+		words, _, err := splitWords(whole, 0)
+		if err != nil {
+			continue
+		}
+		rest := strings.TrimLeft(whole, " \t")
+		if len(words) > 1 {
+			_, rest, _ = splitWords(whole, len(words)-1) // the whole line was valid
+		}
+		return strings.TrimSuffix(words[len(words)-1], "x"), len(whole) - len(rest)
+	}
+	return "", len(line)
 }

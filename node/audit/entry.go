@@ -42,5 +42,5 @@ func asJSON(e *clients.Audited) string {
 	if err != nil {
 		return "" // cannot fail: the entry has only strings and a time
 	}
-	return string(line) + "\n"
+	return string(wording.PrintableJSON(line)) + "\n"
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
@@ -15,4 +17,8 @@ func TestFieldsCannotForgeOthers(t *testing.T) {
 	if got := text(e); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
+}
+
+func TestJSONCannotControlTheTerminal(t *testing.T) {
+	require.Contains(t, asJSON(&clients.Audited{User: "a\u009b\u202e"}), `"a\u009b\u202e"`)
 }

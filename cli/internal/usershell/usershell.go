@@ -1,4 +1,4 @@
-// Package usershell knows how the shells and consoles of Windows differ from those of Unix.
+// Package usershell quotes words for the user's shell, and knows how the shells and consoles of Windows differ from those of Unix.
 //
 // Contract: on other systems, it accepts every path and changes no terminal.
 package usershell
@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"runtime"
+	"strings"
 )
 
 var withDrive = regexp.MustCompile(`^[A-Za-z]:[/\\]`)
@@ -24,11 +25,21 @@ func checkZnode(system, path string) error {
 }
 
 // InputAdvice says how to give a file to a command as its input. PowerShell has no operator <.
-func InputAdvice(file string) string { return inputAdvice(runtime.GOOS, file) }
+func InputAdvice(file string) string { return inputAdvice(runtime.GOOS, Quote(file)) }
 
 func inputAdvice(system, file string) string {
 	if system == "windows" {
 		return fmt.Sprintf("write < %s, or in PowerShell: Get-Content %[1]s | zabkeeper cli", file)
 	}
 	return "write < " + file
+}
+
+var plainWord = regexp.MustCompile(`^[\w/:,.-]+$`)
+
+// Quote quotes a word, so that a shell passes it on as it is.
+func Quote(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

@@ -23,6 +23,8 @@ const (
 	// secretBytesMin is the minimum length of a secret. A random secret of this length cannot be guessed.
 	secretBytesMin = 32
 	secretName     = "zabkeeper"
+	// secretsMax is far more than a change of the secret needs. Each costs a key, so another long file would take minutes.
+	secretsMax = 100
 )
 
 // Certificates that are derived from a secret are valid at any time. Dates would protect nothing, because anyone who
@@ -51,9 +53,13 @@ func (m *Manager) loadSecrets() error {
 	if !bytes.HasPrefix(text, []byte("\ufeff")) { // released versions treat a byte order mark as part of the secret, so it must stay
 		text = textfile.Decode(text)
 	}
+	secrets := strings.Fields(string(text))
+	if len(secrets) > secretsMax {
+		return fmt.Errorf("%s has %d words, but a file of secrets may have %d; name the right file", m.options.Trusted, len(secrets), secretsMax)
+	}
 	var own *tls.Certificate
 	roots := x509.NewCertPool()
-	for i, secret := range strings.Fields(string(text)) {
+	for i, secret := range secrets {
 		if len(secret) < secretBytesMin {
 			return fmt.Errorf("%s: a secret of %d characters can be guessed; make one with 'openssl rand -hex 32'",
 				m.options.Trusted, len(secret))

@@ -386,3 +386,10 @@ func TestJKSWithANonASCIIPassword(t *testing.T) {
 		require.ErrorContains(t, err, "wrong password")
 	}
 }
+
+func TestAListOfChecksumsIsNoSecret(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(path, []byte(strings.Repeat(strings.Repeat("ab", 32)+"\n", 1000)), 0o600))
+	_, err := FromSecret(path, nil)
+	require.ErrorContains(t, err, "has 1000 words")
+}

@@ -134,7 +134,7 @@ var allowedImports = map[string][]string{
 		"internal/system/errno",
 		"wire",
 	},
-	"client/recipes": {"client", "wire"},
+	"client/recipes": {"client", "internal/parallel", "wire"},
 	"client/subtree": {
 		"client",
 		"client/subtree/internal/spool",

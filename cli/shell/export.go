@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"regexp"
@@ -21,6 +22,7 @@ import (
 type exporter struct {
 	env                        *cluster.Environment
 	quiet, acceptHiddenDigests bool
+	out                        *bufio.Writer
 	nodes                      int // written so far
 }
 
@@ -59,6 +61,8 @@ func (e *exporter) run(c *cobra.Command, args []string) error {
 		return console.Exit(console.StatusNoServers, err)
 	}
 	defer cluster.Close(zk)
+	e.out = bufio.NewWriter(env.Stdout)
+	defer e.out.Flush() //nolint:errcheck // only a failed export has output left here
 	var denied wording.Paths
 	gaps, err := subtree.ExportWithGaps(c.Context(), zk, "/", e.write, func(path string) {
 		denied.Add(path)
@@ -90,12 +94,12 @@ func (e *exporter) run(c *cobra.Command, args []string) error {
 
 func (e *exporter) write(n *subtree.Node) error {
 	if e.nodes == 0 {
-		if _, err := fmt.Fprintln(e.env.Stdout, subtree.FirstLine); err != nil {
+		if _, err := fmt.Fprintln(e.out, subtree.FirstLine); err != nil {
 			return err
 		}
 	}
 	e.nodes++
-	return console.JSON.Write(e.env.Stdout, n)
+	return console.JSON.Write(e.out, n)
 }
 
 // finish writes the last line if the export is complete, and otherwise returns what it lacks.
@@ -107,11 +111,10 @@ func (e *exporter) finish(denied *wording.Paths, gaps subtree.Gaps) error {
 	if gaps.Digests != "" && !e.acceptHiddenDigests {
 		lacks = append(lacks, fmt.Errorf("the export is incomplete: %s, or use --accept-hidden-digests", gaps.Digests))
 	}
-	if lacks != nil {
-		return errors.Join(lacks...)
+	if lacks == nil {
+		_, _ = fmt.Fprintln(e.out, subtree.LastLine) // Flush returns the error
 	}
-	_, err := fmt.Fprintln(e.env.Stdout, subtree.LastLine)
-	return err
+	return errors.Join(append(lacks, e.out.Flush())...)
 }
 
 // adviseOnRoot prints the command that would import an exported subtree at its original path, which the file does

@@ -1,6 +1,8 @@
 package subtree
 
 import (
+	"cmp"
+	"encoding/binary"
 	"hash/maphash"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -9,18 +11,17 @@ import (
 // outline has a few facts about each path of an input. It keeps hashes in place of the paths, because an input can have
 // millions of them.
 type outline struct {
-	seed  maphash.Seed
-	facts map[uint64]facts
+	seed   maphash.Seed
+	traits map[pathKey]trait
+	acls   map[pathKey]aclNumber // of the missing nodes that are not open
 	// creates counts the children that the import creates, by their parent.
-	creates map[uint64]int32
+	creates map[pathKey]int32
 }
 
-// facts is what is known about one path. The zero value stands for a path that the input does not mention.
-type facts struct {
-	traits trait
-	acl    aclNumber // of a missing node
-}
+// pathKey is the hash of a path. Unlike an integer, it needs no padding in a map.
+type pathKey [8]byte
 
+// trait is a set of facts about one path. It is empty for a path that the input does not mention.
 type trait uint8
 
 const (
@@ -34,21 +35,32 @@ const (
 	getsChildren                   // the input has children of it, or its counter must be raised
 )
 
-func (f facts) has(t trait) bool { return f.traits&t != 0 }
+func (t trait) has(oneOf trait) bool { return t&oneOf != 0 }
 
 func newOutline() *outline {
-	return &outline{seed: maphash.MakeSeed(), facts: map[uint64]facts{}, creates: map[uint64]int32{}}
+	return &outline{
+		seed:    maphash.MakeSeed(),
+		traits:  map[pathKey]trait{},
+		acls:    map[pathKey]aclNumber{},
+		creates: map[pathKey]int32{},
+	}
 }
 
-func (o *outline) key(path string) uint64 { return maphash.String(o.seed, path) }
+func (o *outline) key(path string) (key pathKey) {
+	binary.LittleEndian.PutUint64(key[:], maphash.String(o.seed, path))
+	return key
+}
 
-func (o *outline) get(path string) facts { return o.facts[o.key(path)] }
+func (o *outline) get(path string) trait { return o.traits[o.key(path)] }
 
-func (o *outline) mark(path string, t trait) {
-	key := o.key(path)
-	f := o.facts[key]
-	f.traits |= t
-	o.facts[key] = f
+func (o *outline) mark(path string, t trait) { o.traits[o.key(path)] |= t }
+
+// newACL returns the ACL with which the import creates a node, or noACL if it does not create it.
+func (o *outline) newACL(path string) aclNumber {
+	if !o.get(path).has(missing) {
+		return noACL
+	}
+	return cmp.Or(o.acls[o.key(path)], openACL)
 }
 
 // add records a line. If the line has no ACL, but an export has left it out because it is the open one, add fills it
@@ -70,7 +82,10 @@ func (o *outline) add(n *input) {
 
 // addCreate records that the import creates a node with this ACL.
 func (o *outline) addCreate(path string, acl aclNumber) {
-	o.facts[o.key(path)] = facts{traits: o.get(path).traits | missing, acl: acl}
+	o.mark(path, missing)
+	if acl != openACL {
+		o.acls[o.key(path)] = acl
+	}
 	o.creates[o.key(parentOf(path))]++
 }
 

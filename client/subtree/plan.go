@@ -25,8 +25,9 @@ type Plan struct {
 
 	changes *changeList
 	// repeats has the last line of each path that comes again after a line that needs a change.
-	repeats   map[string]*input
-	deletions []*Change // children first
+	repeats    map[string]*input
+	deletions  []*Change // children first
+	hasUpdates bool
 
 	requestBytes int // the least that a transaction of all changes needs
 	guards       guards
@@ -151,7 +152,7 @@ func (p *planner) compareNode(ctx context.Context, n *input, found *existing) er
 	}
 	before := p.outline.get(n.Path)
 	if before.has(missing) {
-		found.acl = p.changes.acls[before.acl]
+		found.acl = p.changes.acls[p.outline.newACL(n.Path)]
 	}
 	if c != nil && p.Replace && n.isProtectedValue() && everyoneCanRead(found.acl) {
 		p.exposed.Add(c.Path)
@@ -168,18 +169,19 @@ func (p *planner) compareNode(ctx context.Context, n *input, found *existing) er
 		return nil
 	}
 	p.outline.mark(n.Path, differs)
+	p.hasUpdates = true
 	return p.add(c)
 }
 
 // markParent notes that a node gets children.
 func (p *planner) markParent(path string) {
-	f := p.outline.get(path)
-	if path == "" || f.has(getsChildren) {
+	if path == "" || p.outline.get(path).has(getsChildren) {
 		return
 	}
 	p.outline.mark(path, getsChildren)
-	if _, known := p.newParents[f.acl]; !known && f.has(missing) {
-		p.newParents[f.acl] = parent{path: join(p.Root, path), acl: p.changes.acls[f.acl]}
+	acl := p.outline.newACL(path)
+	if _, known := p.newParents[acl]; !known && acl != noACL {
+		p.newParents[acl] = parent{path: join(p.Root, path), acl: p.changes.acls[acl]}
 	}
 }
 
@@ -227,15 +229,15 @@ func (p *planner) addCreate(ctx context.Context, n *input) (err error) {
 // inheritedACL returns the ACL of a new node that has none in the input. The chooser keeps a record of each path that it
 // hears of, so it is asked only where the answer is not known yet.
 func (p *planner) inheritedACL(ctx context.Context, path string) (acl []client.ACL, _ error) {
-	above := p.outline.get(parentOf(path))
-	if above.has(existsOpen) {
+	if p.outline.get(parentOf(path)).has(existsOpen) {
 		return client.OpenACL(), nil
 	}
-	if known := p.inherited[above.acl]; known != nil {
+	above := p.outline.newACL(parentOf(path))
+	if known := p.inherited[above]; known != nil {
 		return known, nil
 	}
 	for next := parentOf(path); p.outline.get(next).has(missing); next = parentOf(next) {
-		planned := defaultacl.Create{Path: join(p.Root, next), ACL: p.changes.acls[p.outline.get(next).acl]}
+		planned := defaultacl.Create{Path: join(p.Root, next), ACL: p.changes.acls[p.outline.newACL(next)]}
 		if _, err := p.chooser.Plan(ctx, planned); err != nil {
 			return nil, err
 		}
@@ -250,8 +252,8 @@ func (p *planner) inheritedACL(ctx context.Context, path string) (acl []client.A
 	if acl == nil {
 		acl = client.OpenACL()
 	}
-	if above.has(missing) {
-		p.inherited[above.acl] = acl
+	if above != noACL {
+		p.inherited[above] = acl
 	}
 	return acl, err
 }
@@ -259,12 +261,12 @@ func (p *planner) inheritedACL(ctx context.Context, path string) (acl []client.A
 // checkParent returns an error if a node can get no children, because it is ephemeral, or neither exists nor has an
 // earlier line. The top's own parent may be outside the client's chroot, but then the very first write fails.
 func (p *planner) checkParent(ctx context.Context, path string) error {
-	f := p.outline.get(path)
+	traits := p.outline.get(path)
 	if path == "" || p.outline.createsBelow(path) > 0 {
 		return nil
 	}
-	isEphemeral := f.has(ephemeral)
-	if !f.has(listed) {
+	isEphemeral := traits.has(ephemeral)
+	if !traits.has(listed) {
 		stat, exists, err := p.Client.Exists(ctx, join(p.Root, path))
 		switch {
 		case errors.Is(err, client.ErrNoAuth):
@@ -444,5 +446,14 @@ func (p *Plan) withRepeat(c *Change) (changes []*Change) {
 	return changes
 }
 
-// fits reports whether one transaction may have space for all changes.
-func (p *Plan) fits() bool { return p.requestBytes <= wire.FrameBytesMax }
+// HasUpdates reports whether an existing node has other data.
+func (p *Plan) HasUpdates() bool { return p.hasUpdates || len(p.repeats) > 0 }
+
+// fits reports whether one transaction may have space for all changes. An import that only adds nodes gains little from
+// a long transaction, so it keeps to the size of a batch.
+func (p *Plan) fits() bool {
+	if p.im.isAllOrNothing() {
+		return p.requestBytes <= wire.FrameBytesMax
+	}
+	return p.requestBytes <= batchBytesMax
+}

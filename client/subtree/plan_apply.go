@@ -14,9 +14,8 @@ import (
 // Apply makes the changes, and raises the sequence counters. It calls the function 'made' for each change after making
 // it. Without Replace, it leaves out the updates.
 //
-// If the changes fit into one transaction, Apply makes all or none of them. With Replace, Prune or Atomic, that
-// transaction fails if another client has changed one of the input's nodes since Plan read it. Otherwise Apply works in
-// batches, as Import.Apply does, and so does an import that only adds nodes if some are refused.
+// With Replace, Prune or Atomic, Apply makes all changes or none if they fit into one transaction. That fails if another
+// client has changed one of the input's nodes since Plan read it. Otherwise Apply works in batches, as Import.Apply does.
 func (p *Plan) Apply(ctx context.Context, made func(*Change)) error {
 	im := p.im
 	err := p.applyAtOnce(ctx, made)

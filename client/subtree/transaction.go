@@ -45,15 +45,20 @@ type guard struct {
 }
 
 func (p *planner) guard(path string, stat *client.Stat, isChanged bool) {
-	const bytesOfCheck = 17 // at least, without the path
+	if !p.isAllOrNothing() {
+		return
+	}
+	const bytesOfCheck, bytesOfCzxid = 17, 8
+	bytes := bytesOfCheck + len(realPath(p.Client, path))
 	g := guard{path: path, version: stat.Version}
 	if p.extensions.Has(client.ExtCheckCzxid) {
 		g.czxid = stat.Czxid
+		bytes += bytesOfCzxid
 	}
-	if !p.isAllOrNothing() || isChanged && g.czxid == 0 {
+	if isChanged && g.czxid == 0 {
 		return
 	}
-	p.guards.bytes += bytesOfCheck + len(path)
+	p.guards.bytes += bytes
 	if p.guards.bytes > wire.FrameBytesMax {
 		p.guards.list = nil
 		return

@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// TestExportIsConvertedForAnOldImport runs the manual's command that removes the field counter.
+// TestExportIsConvertedForAnOldImport runs the manual's command that removes what an old import refuses.
 func TestExportIsConvertedForAnOldImport(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/operate/upgrading-older.md")
@@ -28,7 +28,7 @@ func TestExportIsConvertedForAnOldImport(t *testing.T) {
 	export := string(output)
 	oldImport := []string{releases.Program(t, "0.6.0"), "import", server, "/copy"}
 	_, err = processes.Command(export, oldImport...)
-	require.ErrorContains(t, err, "counter")
+	require.ErrorContains(t, err, "unknown field")
 
 	converted, err := processes.Command(export, "sh", "-c", convert[1])
 	require.NoError(t, err)

@@ -33,8 +33,8 @@ func Accepted(kind Kind) (found []Difference) {
 // differences has every accepted difference, and is emptied after a release. A change may be listed only if it is invisible to
 // programs, or if users gain by it and the changelog has the upgrade step. Otherwise, fix the code.
 var differences = []Difference{
-	{Script, `^export`, `\{"export":"(begin|end)"\}\n|,"counter":\d+`, "an export has a first and a last line, and the sequence counters"},
-	{Script, `^diff after a copy$`, `(?s).+`, "an import of a whole export tells empty data from none, so diff finds nothing afterwards"},
+	{Script, `^export`, `output: \{"export":"(begin|end)"\}\n|,"counter":\d+`, "an export has a first and a last line, and the sequence counters"},
+	{Script, `^diff after a copy$`, `output: (change /a|/a: no data.*|status \d)\n`, "an import of a whole export also copies empty data"},
 	{Test, "TestCopyReadsAReplacedZnodeAgain", "", "an export has the sequence counters"},
 	{Test, "TestExportTellsNumbersThatAreNotSequential", "", "an export has the sequence counters"},
 	{Test, "TestImportOfHiddenDigestsFailsAndCanBeDeleted", "", "an import refuses hidden digests, unless it is told to accept them"},

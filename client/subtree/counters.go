@@ -187,7 +187,8 @@ func (c *Counters) findLow(ctx context.Context, zk *client.Client, creates func(
 		switch {
 		case l.err != nil:
 		case l.steps > left:
-			l.err = fmt.Errorf("that takes %d steps, and %d are left; 'zabkeeper import' allows more with a higher --counter-steps", l.steps, left)
+			l.err = unusableError(fmt.Sprintf("that takes %d steps, and %d are left; 'zabkeeper import' allows more with a higher --counter-steps",
+				l.steps, left))
 		default:
 			left -= l.steps
 		}

@@ -152,6 +152,8 @@ func (t *transaction) commit(ctx context.Context) error {
 		case failed >= 0:
 			t.mayBeMade = false
 			return unchanged(t.explain(failed, err))
+		case !t.mayBeMade && isRefusal(err) && !errors.Is(err, client.ErrConnectionLoss):
+			return unchanged(err)
 		}
 		t.mayBeMade = !t.im.DryRun
 		if !errors.Is(err, client.ErrConnectionLoss) || attempt == attemptsMax {
@@ -168,6 +170,13 @@ func (t *transaction) commit(ctx context.Context) error {
 			return unchanged(errDoesNotFit)
 		}
 	}
+}
+
+// isRefusal reports whether an error of a whole request proves that it had no effect.
+func isRefusal(err error) bool {
+	refusals := []error{client.ErrNotSent, client.ErrQuotaExceeded, client.ErrNoAuth, client.ErrBadArguments, client.ErrInvalidACL,
+		wire.ErrThrottledOp, wire.ErrNotReadOnly}
+	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
 }
 
 func unknownOutcome(err error) error {

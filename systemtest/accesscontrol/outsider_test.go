@@ -2,6 +2,7 @@ package accesscontrol_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -149,18 +150,32 @@ var (
 	commandLink = regexp.MustCompile(`href="([^"]+)"`)
 )
 
+// pageRoutes returns the method and path of every route of the web page.
+func pageRoutes(t *testing.T) (routes [][2]string) {
+	for _, m := range pageRoute.FindAllStringSubmatch(readText(t, "../../server/page/handler.go"), -1) {
+		routes = append(routes, [2]string{m[1], m[2]})
+	}
+	return routes
+}
+
+// commandRoutes returns the method and path of every admin command.
+func commandRoutes(t *testing.T, admin string) (routes [][2]string) {
+	_, list, err := askRoute(t.Context(), "GET", admin+"/commands", "")
+	require.NoError(t, err)
+	for _, m := range commandLink.FindAllStringSubmatch(list, -1) {
+		routes = append(routes, [2]string{"GET", m[1]}, [2]string{"POST", m[1]})
+	}
+	require.NotEmpty(t, routes)
+	for _, name := range monitor.ListingZnodes {
+		routes = append(routes, [2]string{"GET", "/commands/" + name})
+	}
+	return routes
+}
+
 // routes returns the method and URL of every route.
 func (a *team) routes() (routes [][2]string) {
-	source, err := os.ReadFile("../../server/page/handler.go")
-	a.must(nil, err)
-	for _, m := range pageRoute.FindAllStringSubmatch(string(source), -1) {
-		routes = append(routes, [2]string{m[1], a.admin + m[2]})
-	}
-	for _, m := range commandLink.FindAllStringSubmatch(a.request("GET", a.admin+"/commands", ""), -1) {
-		routes = append(routes, [2]string{"GET", a.admin + m[1]}, [2]string{"POST", a.admin + m[1]})
-	}
-	for _, name := range monitor.ListingZnodes {
-		routes = append(routes, [2]string{"GET", a.admin + "/commands/" + name})
+	for _, route := range slices.Concat(pageRoutes(a.T), commandRoutes(a.T, a.admin)) {
+		routes = append(routes, [2]string{route[0], a.admin + route[1]})
 	}
 	routes = append(routes, [2]string{"GET", a.metrics + "/metrics"})
 	if len(routes) < 70 {
@@ -195,17 +210,27 @@ func (a *team) tryRoutes() {
 }
 
 func (a *team) request(method, url, login string) string {
-	r, err := http.NewRequestWithContext(a.Context(), method, "http://"+url, strings.NewReader("{}"))
+	_, body, err := askRoute(a.Context(), method, url, login)
 	a.must(nil, err)
+	return body
+}
+
+func askRoute(ctx context.Context, method, url, login string) (status int, body string, err error) {
+	r, err := http.NewRequestWithContext(ctx, method, "http://"+url, strings.NewReader("{}"))
+	if err != nil {
+		return 0, "", err
+	}
+	r.Close = true // the server may close an idle connection at any time
 	if login != "" {
 		r.Header.Set("Authorization", login)
 	}
 	answer, err := http.DefaultClient.Do(r)
-	a.must(nil, err)
+	if err != nil {
+		return 0, "", err
+	}
 	defer answer.Body.Close()
-	body, err := io.ReadAll(answer.Body)
-	a.must(nil, err)
-	return string(body)
+	text, err := io.ReadAll(answer.Body)
+	return answer.StatusCode, string(text), err
 }
 
 func text(s string) []byte  { return wire.AppendString(nil, s) }

@@ -23,7 +23,7 @@ func listening(t *testing.T, pid int) (addresses []string) {
 		own[target] = true
 	}
 	for _, table := range []string{"tcp", "tcp6"} {
-		text, _ := os.ReadFile("/proc/net/" + table) // a machine may lack IPv6
+		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", pid, table)) // a machine may lack IPv6
 		for line := range strings.Lines(string(text)) {
 			const listens = "0A"
 			if f := strings.Fields(line); len(f) > 9 && f[3] == listens && own["socket:["+f[9]+"]"] {

@@ -23,7 +23,22 @@ func (p *Plan) replacementWarnings(survey *replace.Survey) config.Problems {
 	// Warnings needs no limits here: this server takes over ZooKeeper's settings, and survey.LongLists already holds
 	// only those lists of children that are too long.
 	demands := preflight.Demands{Schemes: survey.Schemes, LongLists: survey.LongLists}
-	return append(problemsOf(demands.Warnings(0, diagnosis.Limits{})), p.diskWarnings(survey.Size)...)
+	return slices.Concat(problemsOf(demands.Warnings(0, diagnosis.Limits{})), p.diskWarnings(survey.Size), p.charsetWarnings(survey))
+}
+
+// charsetWarnings is for a ZooKeeper that garbles a digest login before it hashes it. This server does not accept such a
+// hash, because many passwords share it. The ACLs do not show whether any password is affected.
+func (p *Plan) charsetWarnings(survey *replace.Survey) config.Problems {
+	example := survey.Schemes["digest"]
+	if p.ZooKeeperCharset == "" || example == "" {
+		return nil
+	}
+	return config.Problems{{
+		Value: example,
+		What: "its ACL, and maybe others, has the scheme digest, and ZooKeeper reads logins in " + p.ZooKeeperCharset +
+			", not in UTF-8; a user whose name or password is not ASCII may get NoAuth here",
+		Fix: "if you have such users, see docs/operate/authentication.md#logins-that-are-not-ascii",
+	}}
 }
 
 func problemsOf(warnings []preflight.Warning) (problems config.Problems) {

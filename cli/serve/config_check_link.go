@@ -93,6 +93,7 @@ func checkServer(ctx context.Context, f Flags, textOnly, clientsKnowAll bool, st
 		if found.zooKeeper != nil {
 			checked := startup{zoocfg: f.ZooCfg, launch: f.Launch}
 			found.warnings = append(found.warnings, compareWithRunning(checked, found.zooKeeper)...)
+			f.ZooKeeperCharset = found.zooKeeper.Charset
 		}
 		if p, err := server.Resolve(f.complete()); err == nil { // Check reports the error
 			found.start = new(p.StartingPoint())

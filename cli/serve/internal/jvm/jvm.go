@@ -21,6 +21,9 @@ type Process struct {
 	// Options has the environment variables that would give another JVM the same options as this process. That includes
 	// the options on this process's command line.
 	Options map[string]string
+	// Charset names the character set in which the process decodes text, and where that comes from. It is "" for UTF-8,
+	// and if it is unknown.
+	Charset string
 }
 
 // FindZooKeeper returns the ZooKeeper that was started with this file, or nil.
@@ -71,12 +74,16 @@ func describe(dir string, options []string) *Process {
 	p.ID, _ = strconv.Atoi(filepath.Base(dir))
 	p.User, _ = resources.Owner(info)
 	p.Directory, _ = os.Readlink(dir + "/cwd")
+	environment := map[string]string{}
 	for _, variable := range readList(dir + "/environ") {
-		switch name, value, _ := strings.Cut(variable, "="); name {
+		name, value, _ := strings.Cut(variable, "=")
+		environment[name] = value
+		switch name {
 		case "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS":
 			p.Options[name] = value
 		}
 	}
+	p.Charset = runtimeOf(dir).charset(environment, options)
 	// Append the command line's options to JDK_JAVA_OPTIONS. That keeps their precedence, because Java reads its
 	// command line right after this variable.
 	for _, option := range options {

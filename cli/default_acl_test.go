@@ -156,3 +156,12 @@ func TestAScriptReadsEachParentOnce(t *testing.T) {
 	assert.Less(t, reads.Load(), int32(lines/10), "two reads, and two more after each stall of this machine")
 	assert.Zero(t, trials.Load())
 }
+
+func TestALockCreatesAChrootOfSeveralLevels(t *testing.T) {
+	at := embedded.Start(t)
+	runAt(t, at+"/team/prod/app", 0, "", "lock /job true")
+	assert.Equal(t, "[app]\n", runAt(t, at, 0, "", "cli ls /team/prod"))
+	runAt(t, at, 0, "create /s x auth::cdrwa", asAnna+"cli")
+	runAt(t, at+"/s/prod/app", 0, "", asAnna+"elect /job true")
+	assert.Equal(t, "anna:cdrwa", aclOf(t, at, "/s/prod"))
+}

@@ -294,6 +294,11 @@ func (l *lockedCommand) queueOnce(ctx context.Context) (*client.Client, *recipes
 	}
 	l.checkGrace(c.SessionTimeout())
 	held, err := l.acquireWith(ctx, c)
+	if errors.Is(err, client.ErrNoNode) && hasParents(c.Chroot()) {
+		if err = createParentsOfChroot(ctx, c); err == nil {
+			held, err = l.acquireWith(ctx, c)
+		}
+	}
 	if err != nil {
 		cluster.Close(c)
 		return nil, nil, err

@@ -92,6 +92,7 @@ type parameters struct {
 	tenants                          tenants
 	smallDisks                       smallDisks
 	throttle                         clients.Throttle
+	observes                         bool // the last of the first servers is an observer in the first node table
 
 	timing
 }
@@ -119,6 +120,15 @@ func (w *World) randomThrottle() clients.Throttle {
 		return clients.Throttle{}
 	}
 	return clients.Throttle{Requests: 2, RefuseWait: 50 * time.Millisecond}
+}
+
+// randomObserver reports whether the cluster starts with an observer. The modes that require progress keep three voters.
+func (w *World) randomObserver() bool {
+	votersMin := 3
+	if w.mode == Safety {
+		votersMin = 1
+	}
+	return w.params.servers > votersMin && w.randomStream(77).IntN(2) == 0
 }
 
 func (w *World) randomParameters(o Options) parameters {

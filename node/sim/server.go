@@ -92,7 +92,7 @@ func (s *server) options() engine.Options {
 	o := engine.Options{
 		Self: s.w.engineMember(zab.Member{
 			ID:      s.id,
-			Voter:   true,
+			Voter:   !s.row().Observer,
 			Vote:    s.w.vote(s.id),
 			Address: s.row().String(),
 		}),
@@ -161,7 +161,7 @@ func (s *server) tableHash() uint64 {
 // that it asks the cluster for its members.
 func (s *server) join() {
 	s.joins = true
-	s.table = s.w.tableOf(s.w.servers[:s.w.params.servers])
+	s.table = s.w.firstTable()
 	if cfg := s.w.newestMembers(); cfg != nil {
 		s.table = slices.Clone(cfg.Members)
 	}

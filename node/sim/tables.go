@@ -45,6 +45,18 @@ func (w *World) tableOf(servers []*server) (t table) {
 	return t
 }
 
+// firstTable returns the table with which the cluster is bootstrapped.
+func (w *World) firstTable() table {
+	t := w.tableOf(w.servers[:w.params.servers])
+	if w.params.observes {
+		last := &t[len(t)-1]
+		line := w.servers[last.ID-1].defaultRow()
+		line.Observer = true
+		last.Voter, last.Address = false, line.String()
+	}
+	return t
+}
+
 // defaultRow returns the line that the server has in the list of members until it moves.
 func (s *server) defaultRow() *wire.EnsembleServer {
 	host := fmt.Sprintf("s%d", s.id)

@@ -117,6 +117,7 @@ func Run(seed uint64, o Options) Result {
 	w.params.senders = 1 + w.randomStream(68).IntN(4)
 	w.params.replays = w.randomReplays()
 	w.params.smallDisks = w.randomSmallDisks()
+	w.params.observes = w.randomObserver()
 	w.chooseSidecars()
 	w.chooseTenants()
 	w.build()
@@ -184,7 +185,7 @@ func (w *World) build() {
 	if w.mode == Lasting {
 		w.chooseConditions(w.randomStream(14))
 	}
-	initial := w.tableOf(w.servers[:w.params.servers])
+	initial := w.firstTable()
 	if w.params.editsTables && len(initial) == 1 {
 		initial[0].Address = "" // a standalone server
 	}
@@ -192,7 +193,7 @@ func (w *World) build() {
 		s.table = initial
 		s.joins = i >= w.params.servers
 		if s.joins {
-			s.table = w.tableOf(w.servers[:w.params.servers]) // the table has the addresses at which it reaches the first servers
+			s.table = w.firstTable() // the table has the addresses at which it reaches the first servers
 		}
 		s.start()
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,8 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
@@ -26,7 +29,8 @@ var errEdited = errors.New("someone has edited it; it counts when the servers ar
 // updateDynamicFile writes changes of the membership to the dynamic file of a zoo.cfg until the
 // server ends. Kubernetes operators read the members there, and so does the next start.
 func updateDynamicFile(n *node.Node, c *config.Config, log zerolog.Logger) {
-	file := dynamicFile{c.DynamicFile, c.DynamicText, c.ServerZero}
+	file := dynamicFile{path: c.DynamicFile, lastText: c.DynamicText, serverZero: c.ServerZero}
+	file.lastMembers, _ = wire.ParseEnsemble(n.MembersForTable()) // the loop reports an error
 	for seen, lastLogged := "", ""; wait.For(membersEvery, n.Done()); {
 		now := n.MembersForTable()
 		if now == seen || now == "" {
@@ -49,7 +53,8 @@ func updateDynamicFile(n *node.Node, c *config.Config, log zerolog.Logger) {
 // dynamicFile is a dynamic file with the text that the server has read or written last.
 type dynamicFile struct {
 	path, lastText string
-	serverZero     bool // the file has a server 0
+	serverZero     bool                  // the file has a server 0
+	lastMembers    []wire.EnsembleServer // the members at the start, or at the last update
 }
 
 // update updates the server lines of the file. If this server is not a member, it leaves the
@@ -64,10 +69,10 @@ func (f *dynamicFile) update(own uint32, members []wire.EnsembleServer) error {
 	}
 	var changed string
 	if f.serverZero {
-		numbered := withMembers(string(wire.NumberServerZero(text)), members)
+		numbered := f.withMembers(string(wire.NumberServerZero(text)), own, members)
 		changed = string(wire.NameServerZero([]byte(numbered)))
 	} else {
-		changed = withMembers(string(text), members)
+		changed = f.withMembers(string(text), own, members)
 	}
 	switch {
 	case changed != string(text) && f.lastText != string(text):
@@ -77,14 +82,13 @@ func (f *dynamicFile) update(own uint32, members []wire.EnsembleServer) error {
 			return err
 		}
 	}
-	f.lastText = changed
+	f.lastText, f.lastMembers = changed, members
 	return nil
 }
 
 // withMembers returns the text of the file with the lines of new, changed and removed servers updated. It keeps all
-// other lines. A server whose line differs only in the client address does not count as changed, because the operator
-// may have chosen that address.
-func withMembers(text string, members []wire.EnsembleServer) string {
+// other lines.
+func (f *dynamicFile) withMembers(text string, own uint32, members []wire.EnsembleServer) string {
 	var b strings.Builder
 	remaining := slices.Clone(members)
 	for line := range strings.Lines(text) {
@@ -99,12 +103,20 @@ func withMembers(text string, members []wire.EnsembleServer) string {
 		}
 		m := remaining[i]
 		remaining = slices.Delete(remaining, i, i+1)
-		sameHost := old.Host == m.Host || old.Addresses()[0].Anywhere()
+		sameHost := memberlist.SameHost(old.Host, m.Host) || old.Addresses()[0].Anywhere()
 		samePorts := old.QuorumPort == m.QuorumPort && old.ElectionPort == m.ElectionPort
-		if sameHost && samePorts && old.Observer == m.Observer {
-			b.WriteString(line)
-		} else {
+		switch {
+		case !sameHost || !samePorts || old.Observer != m.Observer:
 			b.WriteString(m.Line() + "\n")
+		case f.movesClients(&old, &m):
+			old.ClientPort = m.ClientPort
+			// This server would not start again with a host at which it cannot listen.
+			if m.Number != own || canListenAt(m.ClientHost) {
+				old.ClientHost = m.ClientHost
+			}
+			b.WriteString(old.Line() + "\n")
+		default:
+			b.WriteString(line)
 		}
 	}
 	out := b.String()
@@ -115,4 +127,27 @@ func withMembers(text string, members []wire.EnsembleServer) string {
 		out += m.Line() + "\n"
 	}
 	return out
+}
+
+// movesClients reports whether a member has got another address for clients than its line in the file has. A line
+// without one stays so, because clientPort then decides. The operator may have chosen the line's host, so another host
+// counts only if it is a change of the members. And the member's own host never counts: a node table stores that for
+// every line that listens on all addresses.
+func (f *dynamicFile) movesClients(written, member *wire.EnsembleServer) bool {
+	if written.ClientPort == 0 || member.ClientPort == 0 {
+		return false
+	}
+	if written.ClientPort != member.ClientPort {
+		return true
+	}
+	isNewHost := slices.ContainsFunc(f.lastMembers, func(last wire.EnsembleServer) bool {
+		return last.Number == member.Number && last.ClientHost != member.ClientHost
+	})
+	return isNewHost && member.ClientHost != member.Host && member.ClientHost != written.ClientHost
+}
+
+// canListenAt reports whether a host is one of this machine's, or stands for all of them.
+func canListenAt(host string) bool {
+	l, err := resolver.Listen(net.JoinHostPort(host, "0"))
+	return err == nil && l.Close() == nil
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -63,5 +64,34 @@ func TestDynamicFileKeepsServerZero(t *testing.T) {
 		if got, err := os.ReadFile(file); err != nil || string(got) != line+"server.2=b:1:2:participant;b:2181\n" {
 			t.Errorf("%v: got\n%s", err, got)
 		}
+	}
+}
+
+func TestDynamicFileFollowsAddressesForClients(t *testing.T) {
+	const own, foreign = 1, "192.0.2.1:2181"
+	for _, test := range []struct {
+		name                       string
+		server                     int
+		written, before, now, want string
+	}{
+		{"another port", own, ";2181", ";h:2181", ";0.0.0.0:2191", ";0.0.0.0:2191"},
+		{"another port while this server was down", 2, ";2181", ";2191", ";2191", ";2191"},
+		{"another host", own, ";2181", ";h:2181", ";127.0.0.1:2181", ";127.0.0.1:2181"},
+		{"all addresses", own, ";h:2181", ";h:2181", ";2181", ";2181"},
+		{"another server's host", 2, ";2181", ";h:2181", ";" + foreign, ";" + foreign},
+		{"a host that this machine lacks", own, ";2181", ";h:2181", ";" + foreign, ";2181"},
+		{"the operator's host", own, ";127.0.0.1:2181", ";c:2181", ";c:2181", ";127.0.0.1:2181"},
+		{"another spelling", own, ";2181", ";2181", ";h:2181", ";2181"},
+		{"clientPort decides", own, "", ";h:2181", ";2191", ""},
+	} {
+		line := func(clients string) string {
+			return fmt.Sprintf("server.%d=h:1:2:participant%s\n", test.server, clients)
+		}
+		before, err := wire.ParseEnsemble(line(test.before))
+		require.NoError(t, err)
+		now, err := wire.ParseEnsemble(line(test.now))
+		require.NoError(t, err)
+		f := dynamicFile{lastMembers: before}
+		require.Equal(t, line(test.want), f.withMembers(line(test.written), own, now), test.name)
 	}
 }

@@ -137,6 +137,7 @@ type Core struct {
 	// These fields are used to make the members match the node table (table.go).
 	nextYieldAt    clock.Millis // earliest time to transfer leadership for a node table again
 	membersAtStart []Member     // the members when this server was started; nil while it does not know them
+	beganEmpty     bool         // this server had no configuration when it read its node table
 }
 
 // New returns the Core of a server that has recovered rec from its disk.
@@ -163,6 +164,7 @@ func New(o Options, rec Recovered) *Core {
 		spans:          slices.Clone(rec.Spans),
 	}
 	c.tail.reset(rec.Applied)
+	c.beganEmpty = rec.Committed == nil
 	if rec.Committed != nil {
 		c.members.learn(configAt{rec.CommittedAt, rec.Committed})
 		if rec.Committed.Table == o.TableHash {

@@ -49,6 +49,8 @@ type Options struct {
 	// clients. Complete is nil if the table's addresses are complete. Complete and AtAddress are called within the
 	// Core's methods, so they must not wait for a lock or write to a log.
 	Complete func(*Member) string
+	// SameAddress reports whether two addresses of members mean the same. If it is nil, they must be equal.
+	SameAddress func(a, b string) bool
 	// AtAddress reports whether the server with this data directory runs at a member's address. If AtAddress is nil,
 	// every server is assumed to do so.
 	AtAddress func(*Member, Incarnation) bool

@@ -84,7 +84,7 @@ func (c *Core) SetTable(table []Member, hash uint64) {
 	}
 	c.opt.Table = table
 	c.opt.TableHash = hash
-	c.membersAtStart = nil
+	c.membersAtStart, c.beganEmpty = nil, false
 	c.noteMembersAtStart()
 	if l := c.follow.link; c.role == Following && l != nil {
 		c.closeLink(l.id)
@@ -94,8 +94,15 @@ func (c *Core) SetTable(table []Member, hash uint64) {
 
 // noteMembersAtStart remembers the members that a server finds when it first serves, if it could not recover them from its disk.
 func (c *Core) noteMembersAtStart() {
-	if cfg := c.members.committed.c; c.membersAtStart == nil && cfg != nil {
-		c.membersAtStart = cfg.Members
+	cfg := c.members.committed.c
+	if c.membersAtStart != nil || cfg == nil {
+		return
+	}
+	c.membersAtStart = cfg.Members
+	// A new server may get no data until a reconfig has added it. Its table then dates from before that change. A member
+	// that has only lost its disk is told apart by the configuration, which still names its earlier data directory.
+	if own := cfg.Member(c.opt.Self); c.beganEmpty && own != nil && (own.Incarnation == Incarnation{} || own.Incarnation == c.opt.Incarnation) {
+		c.membersAtStart = slices.DeleteFunc(slices.Clone(cfg.Members), func(m Member) bool { return m.ID == own.ID })
 	}
 }
 
@@ -108,6 +115,8 @@ func (c *Core) tableSituation() nodetable.Situation {
 		Members:   c.rowsOf(cfg.Members),
 		Follows:   cfg.Table,
 		Unchanged: c.members.committed.at.Counter() == 0,
+
+		SameAddress: c.opt.SameAddress,
 	}
 	if c.opt.TableHash != 0 && c.opt.TableHash != cfg.Table { // otherwise, as nearly always, the rows ask for nothing
 		situation.Table.Rows = c.rowsOf(c.opt.Table)

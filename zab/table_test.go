@@ -241,6 +241,23 @@ func TestRewrittenTableOfALateServer(t *testing.T) {
 	}
 }
 
+// ZooKeeper's procedure starts a new server with a file in which it is an observer, and then adds it as a voter.
+func TestRewrittenTableOfAServerThatWasAddedBeforeItServed(t *testing.T) {
+	for directory, wantsRequest := range map[Incarnation]bool{{}: false, {99}: true} {
+		s := leaderWithEditedTable(t, 1, 2, 3)
+		options := s.opt
+		options.TableRewritten, options.Table[0].Voter = true, false
+		s.Core = New(options, Recovered{})
+		s.Follow(2)
+		cfg := threeVoters()
+		cfg.Table, cfg.Members[0].Incarnation = 6, directory
+		s.learnFrom(&Message{ConfigZxid: 1, Config: AppendConfiguration(nil, cfg)})
+		s.follow.upToDate = true
+		s.checkServing()
+		require.Equal(t, wantsRequest, s.TableRequest() != nil, "only a member that has lost its disk may have an edited table")
+	}
+}
+
 // A server that ran alone takes its weight and group from its first table. The weights 0 and 1 both mean one vote.
 func TestTableSaysHowServersVote(t *testing.T) {
 	s := leaderWithEditedTable(t, 1, 2, 3)

@@ -11,17 +11,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 func (f *memberFlags) newReplaceCommand(env *cluster.Environment) *cobra.Command {
 	return &cobra.Command{
-		Use:   "replace [flags] HOST:PORT",
+		Use:   "replace [flags] HOST:PORT|NUMBER",
 		Short: "Give the place of a lost member to a new server",
 		Long: `Start the new server with the number of the lost one and an empty data directory. Then
 name its client address here, and a running server with --server. The command gives the
 member its new address, and waits until the new server has all data and votes. No other
-server restarts, and the member keeps its role, weight and group.`,
+server restarts, and the member keeps its role, weight and group.
+
+If the new server has the address of the lost one, you can name it by its number.`,
 		Example: "  zabkeeper node replace --server 10.0.0.1:2181 10.0.0.4:2181",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -31,12 +34,35 @@ server restarts, and the member keeps its role, weight and group.`,
 			if err != nil {
 				return err
 			}
-			if err := f.replace(ctx, env, running, args[0]); err != nil {
+			address, err := f.successorAddress(ctx, running, args[0])
+			if err == nil {
+				err = f.replace(ctx, env, running, address)
+			}
+			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
 			return nil
 		},
 	}
+}
+
+// successorAddress returns the client address that the argument names. A number stands for the member's address. The
+// cluster may have heard of another one, but any server can claim a number, so only the operator can vouch for that.
+func (f *memberFlags) successorAddress(ctx context.Context, running *cluster.ServerSelf, name string) (string, error) {
+	if !isNumber(name) {
+		return name, nil
+	}
+	members := running.Ensemble()
+	i := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return f.isNamed(m.Number, name) })
+	if i < 0 {
+		return "", fmt.Errorf("no member has the number %s; see 'zabkeeper node list'", name)
+	}
+	address := members[i].ClientAddress()
+	if self, err := f.target.Asker().Self(ctx, address); err != nil || self.Number != members[i].Number {
+		return "", fmt.Errorf("server %s does not answer at its present address, %s; start it there, "+
+			"or name the new server by its own client address, as HOST:PORT", name, address)
+	}
+	return address, nil
 }
 
 // replace makes the server at the given address take the place of the member that has the same number. It changes
@@ -115,8 +141,8 @@ func (f *memberFlags) addressLeadsTo(ctx context.Context, member, line *wire.Ens
 	if member.ElectionPort != line.ElectionPort || member.QuorumPort != line.QuorumPort || member.ClientPort != line.ClientPort {
 		return false
 	}
-	if member.Host == line.Host {
-		return true
+	if memberlist.SameHost(member.Host, line.Host) {
+		return !memberlist.HasOwnClientHost(member) || memberlist.SameClientAddress(member, line)
 	}
 	byMemberHost := wire.EnsembleServer{Host: member.Host, ClientPort: member.ClientPort}
 	answer, err := f.target.Asker().Self(ctx, byMemberHost.ClientAddress())

@@ -43,7 +43,7 @@ var allowedImports = map[string][]string{
 	"tree":                          {"internal/security/access", "zab/zxid", "wire"},
 	"internal/security/access":      {"wire"},
 	"cli/operate/balancer/routes":   {},
-	"node/internal/roster":          {"internal/diagnostics/remedy", "zab", "tree", "wire"},
+	"node/internal/roster":          {"internal/diagnostics/remedy", "internal/protocol/memberlist", "zab", "tree", "wire"},
 	"node/internal/linkprobe":       {"zab"},
 	"node/lineage":                  {"node/internal/roster", "tree", "wire", "zab"},
 	"node/replica": {
@@ -86,6 +86,7 @@ var allowedImports = map[string][]string{
 		"internal/diagnostics/diagnosis",
 		"internal/diagnostics/remedy",
 		"internal/diagnostics/tracing",
+		"internal/protocol/memberlist",
 		"internal/protocol/refusal",
 		"internal/protocol/role",
 		"internal/security/sasl/peerlogin",

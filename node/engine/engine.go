@@ -12,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/tracing"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/system/loglimit"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
@@ -223,6 +224,7 @@ func New(o Options, d *disk.Disk, rec zab.Recovered, shared *state.Shared, host 
 	e.diskFullLines.Period = diskFullLogEvery
 	o.Replica.Zab.TableIncomplete = o.lacksOwnHost()
 	o.Replica.Zab.Complete = e.completeAddress
+	o.Replica.Zab.SameAddress = memberlist.SameAddresses
 	o.Replica.Zab.AtAddress = e.atAddress
 	o.Replica.Zab.Shortcut = e.shortcut
 	o.Replica.MayReconfigure = e.mayReconfigure

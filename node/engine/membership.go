@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -131,7 +132,7 @@ func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
 func mixesAddresses(current, next []zab.Member) bool {
 	var adds, keeps bool
 	for _, m := range next {
-		if !slices.ContainsFunc(current, func(c zab.Member) bool { return c.Address == m.Address }) {
+		if !slices.ContainsFunc(current, func(c zab.Member) bool { return memberlist.SameAddresses(c.Address, m.Address) }) {
 			adds = true
 		} else if at, err := wire.ParseEnsembleServer(m.Line()); err == nil && !at.Addresses()[0].Anywhere() {
 			keeps = true

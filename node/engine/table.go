@@ -38,13 +38,15 @@ func (r *reminder) due(holds bool, now time.Duration) bool {
 	return false
 }
 
-// noteTable finds out which change of the members the node table asks for, and what that change waits for. It logs both
-// once a minute.
+// noteTable finds out which change of the members the node table asks for, and what that change waits for, or else
+// whether a change of an address for clients is incomplete. It logs that once a minute.
 func (e *Engine) noteTable() {
 	core := e.replica.Core()
 	text := ""
 	if request := core.TableRequest(); request != nil {
 		text = describeTable(request, core.IsLeader())
+	} else if found := e.misdirections(); len(found) > 0 {
+		text = describeMisdirections(found)
 	}
 	if text != e.TableWaits() {
 		e.tableWaits.Store(&text)
@@ -55,6 +57,15 @@ func (e *Engine) noteTable() {
 			Msg("the members of the cluster differ from this server's node table")
 	}
 	e.noteVoteless()
+}
+
+// misdirections returns the members that serve clients at another address than the committed configuration has.
+func (e *Engine) misdirections() []roster.Misdirection {
+	cfg := e.replica.Core().Configuration()
+	if cfg == nil {
+		return nil
+	}
+	return e.members.roster.view.Load().Misdirections(cfg, e.opt.Self.ID)
 }
 
 // noteVoteless logs once a minute which voters have a new data directory that has not been given their vote yet.
@@ -237,6 +248,15 @@ func describeTable(r *zab.TableRequest, leads bool) string {
 		return text + "; waiting for " + formatServers(r.Awaits) + " to run with the same table and catch up"
 	}
 	return text
+}
+
+func describeMisdirections(all []roster.Misdirection) string {
+	var texts []string
+	for _, m := range all {
+		texts = append(texts, fmt.Sprintf("server %d serves clients at %s, but the members list %s", m.ID, m.Actual, m.Listed))
+	}
+	return strings.Join(texts, "; ") + "; after a reconfig, check that all node tables have the listed address, and restart that server; " +
+		"to list the other address instead, run 'zabkeeper node replace' with it"
 }
 
 // formatServers names some servers in a message.

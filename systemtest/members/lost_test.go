@@ -150,7 +150,10 @@ func TestLostMachineIsReplaced(t *testing.T) {
 		"joined": {(*trio).foundByCommands, func(c *trio) {
 			c.spare.refusesToJoin(c.spare.joinFlags(c.one, "--id=1"), "which is running")
 			c.spare.serve(c.spare.joinFlags(c.one, "--id=3")...)
+			_, err := processes.Run("node", "replace", "--server", c.one.Client, "3")
+			require.ErrorContains(c.one.t, err, "server 3 does not answer at its present address")
 			c.replace()
+			run(c.one.t, "node", "replace", "--server", c.one.Client, "3")
 		}},
 		"joined, with a new disk": {(*trio).foundByCommands, func(c *trio) {
 			c.spare = c.three

@@ -1,7 +1,8 @@
 // Package memberlist decides how the list of members, the text of /zookeeper/config, looks to programs that were
 // written for ZooKeeper. The stored text has every server's address for clients, because zabkeeper's commands find the
 // servers by it. But Curator replaces its connect string with any such addresses that it reads, so clients must not
-// always see them (design note "Clients see the members as with ZooKeeper").
+// always see them (design note "Clients see the members as with ZooKeeper"). The package also decides when two
+// spellings of a member's line mean the same.
 //
 // The package is pure, and never changes what is stored.
 package memberlist
@@ -38,41 +39,42 @@ type Client struct {
 	TLS     bool
 }
 
-// Show returns the stored text as a client gets it.
+// Show returns the stored text as a client gets it: with every member's address for clients, or with none.
 func (p *Policy) Show(text string, c Client) string {
 	members, err := wire.ParseEnsemble(text)
 	if err != nil || len(members) == 0 {
 		return text
 	}
-	switch {
-	// This case does not return, so the addresses are removed below. If they stayed, Curator would use them and bypass
-	// the client's load balancer.
-	case p.ZooKeeper != nil && c.Routed:
+	if p.ZooKeeper != nil {
 		text = p.ZooKeeper.show(text, len(members))
-	case p.ZooKeeper != nil:
-		return p.ZooKeeper.show(text, len(members))
-	case p.addressesWork(members, c):
-		return text
 	}
-	// Remove the address from every line. If some lines kept their addresses, the client would connect only to those
-	// few servers.
-	return rewrite(text, removeAddress)
+	if !p.addressesWork(members, c) || lacksAnAddress(text) {
+		return rewrite(text, removeAddress)
+	}
+	return text
+}
+
+// lacksAnAddress reports whether a member has no address for clients in a text. Curator would use only the other
+// members, and lose its session when those few stop.
+func lacksAnAddress(text string) bool {
+	members, _ := wire.ParseEnsemble(text) // Show has parsed it
+	return slices.ContainsFunc(members, func(m wire.EnsembleServer) bool { return m.ClientPort == 0 })
 }
 
 // addressesWork reports whether a client could use the members' addresses in place of the one that it has connected to.
 func (p *Policy) addressesWork(members []wire.EnsembleServer, c Client) bool {
-	if p.HideAddresses || c.Routed || c.TLS && p.TLSElsewhere {
+	switch {
+	case c.Routed: // the client would bypass its load balancer
+		return false
+	case p.ZooKeeper != nil: // the operator has written them, and ZooKeeper shows them too
+		return true
+	case p.HideAddresses, c.TLS && p.TLSElsewhere:
 		return false
 	}
 	return isLoopback(c.Address) || !slices.ContainsFunc(members, servesOnLoopback)
 }
 
-func servesOnLoopback(m wire.EnsembleServer) bool {
-	if m.ClientHost == "" || (wire.EnsembleAddress{Host: m.ClientHost}).Anywhere() {
-		return isLoopback(m.Host)
-	}
-	return isLoopback(m.ClientHost)
-}
+func servesOnLoopback(m wire.EnsembleServer) bool { return isLoopback(clientHost(&m)) }
 
 func isLoopback(host string) bool {
 	address, err := netip.ParseAddr(host)

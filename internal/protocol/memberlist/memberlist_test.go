@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -28,8 +29,9 @@ func TestZooKeeperFiles(t *testing.T) {
 		{"a standalone server that has grown", "server.1=a:1:2", Files{Standalone: true}, stored, bare + "0"},
 		{"ports in the lines", "server.1=a:1:2;2181,server.2=b:1:2:observer;b:2181", Files{}, stored,
 			"server.1=a:1:2:participant;0.0.0.0:2181\nserver.2=b:1:2:observer;b:2181\nweight.1=2\nversion=0"},
-		{"a reconfig has added a server", "server.1=a:1:2", Files{Reconfig: true}, stored,
-			"server.1=a:1:2:participant\nserver.2=b:1:2:observer;b:2181\nweight.1=2\nversion=200000000"},
+		{"a reconfig has added a server", "server.1=a:1:2", Files{Reconfig: true}, stored, bare + "200000000"},
+		{"a server was added to lines with ports", "server.1=a:1:2;a:2181", Files{Reconfig: true}, stored, stored},
+		{"only some lines have ports", "server.1=a:1:2;2181,server.2=b:1:2:observer", Files{}, stored, bare + "0"},
 		{"a reconfig has added a port", "server.1=a:1:2", Files{Reconfig: true}, "server.1=a:1:2:participant;2181\nversion=1",
 			"server.1=a:1:2:participant;0.0.0.0:2181\nversion=1"},
 	} {
@@ -92,5 +94,50 @@ func TestBalancersClientsGetNoAddressesOfAZooCfg(t *testing.T) {
 	p := Policy{ZooKeeper: &Files{}}
 	if got := p.Show(line+";0.0.0.0:2181\nversion=7", Client{Routed: true}); got != line+"\nversion=0" {
 		t.Errorf("got %q", got)
+	}
+}
+
+// TestNoListIsPartial tries every way in which two members can be stored and written.
+func TestNoListIsPartial(t *testing.T) {
+	forms := []string{"", ";2181", ";0.0.0.0:2181", ";h:2181", ";other:2182"}
+	var pairs []string
+	for _, first := range forms {
+		for _, second := range forms {
+			pairs = append(pairs, "server.1=h:1:2:participant"+first+"\nserver.2=h:3:4:participant"+second)
+		}
+	}
+	policies := []Policy{{}}
+	for _, pair := range pairs {
+		lines, err := wire.ParseEnsemble(pair)
+		require.NoError(t, err)
+		for _, files := range []Files{{Lines: lines}, {Lines: lines[:1]}, {Lines: lines, Reconfig: true}, {Lines: lines[:1], Reconfig: true}} {
+			policies = append(policies, Policy{ZooKeeper: &files})
+		}
+	}
+	for _, policy := range policies {
+		for _, text := range pairs {
+			shown := policy.Show(text, Client{})
+			require.NotEqual(t, 1, strings.Count(shown, ";"), "%q with %+v", shown, policy.ZooKeeper)
+		}
+	}
+}
+
+func TestSameAddresses(t *testing.T) {
+	for _, test := range []struct {
+		a, b string
+		same bool
+	}{
+		{"h:1:2:participant;h:2181", "h:1:2;2181", true},
+		{"h:1:2:participant;h:2181", "H:1:2:participant;0.0.0.0:2181", true},
+		{"[::1]:1:2:participant;[::1]:2181", "[0:0:0:0:0:0:0:1]:1:2:participant;[::]:2181", true},
+		{"h:1:2:participant;c:2181", "h:1:2:participant;C:2181", true},
+		{"h:1:2:participant;h:2181", "h:1:2:participant;c:2181", false},
+		{"h:1:2:participant;h:2181", "h:1:2:participant;2182", false},
+		{"h:1:2:participant;h:2181", "h:1:2:participant", false},
+		{"h:1:2:participant;h:2181", "h:1:2:observer;2181", false},
+		{"h:1:2:participant;h:2181", "h:1:3:participant;2181", false},
+		{"h:1:2:participant", "", false},
+	} {
+		require.Equal(t, test.same, SameAddresses(test.a, test.b), "%+v", test)
 	}
 }

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -44,7 +45,7 @@ func (r *Roster) AdoptTable(lost zxid.ServerID, table []zab.Member, contacts []C
 		if member == nil || member.Voter != listed.Voter || !member.Vote.Equal(listed.Vote) {
 			return false
 		}
-		moves := view.Complete(listed, cfg) != view.Complete(member, cfg)
+		moves := !memberlist.SameAddresses(view.Complete(listed, cfg), view.Complete(member, cfg))
 		if moves != (listed.ID == lost) {
 			return false
 		}

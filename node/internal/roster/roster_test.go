@@ -111,3 +111,28 @@ func TestViewNeverChanges(t *testing.T) {
 		t.Error("the new view lacks the changes")
 	}
 }
+
+func TestMisdirections(t *testing.T) {
+	const self, other = 1, 2
+	for _, test := range []struct {
+		name                      string
+		id                        zxid.ServerID
+		stored, listed, announced string
+		want                      []Misdirection
+	}{
+		{"another spelling", other, ";2181", ";h:2181", ";h:2181", nil},
+		{"not announced", other, ";2191", "", "", nil},
+		{"another port", self, ";2191", "", ";2181", []Misdirection{{self, "h:2191", "h:2181"}}},
+		{"a host of its own", self, ";c:2181", ";h:2181", ";h:2181", []Misdirection{{self, "c:2181", "h:2181"}}},
+		{"back to the server's host", other, ";2181", ";c:2181", ";c:2181", []Misdirection{{other, "h:2181", "c:2181"}}},
+		{"behind NAT, seen by others", other, ";h:2181", ";h:2181", ";private:2181", nil},
+		{"behind NAT, seen by itself", self, ";h:2181", ";private:2181", ";private:2181", nil},
+	} {
+		const servers = "h:1:2:participant"
+		cfg := &zab.Configuration{Members: []zab.Member{{ID: test.id, Voter: true, Address: servers + test.stored}}}
+		r := New(Options{Self: self, Table: []zab.Member{{ID: test.id, Voter: true, Address: servers + test.listed}}})
+		r.Configure(cfg, []*zab.Configuration{cfg}, allConnected)
+		r.Announce(test.id, fmt.Sprintf("server.%d=%s%s", test.id, servers, test.announced))
+		require.Equal(t, test.want, r.View().Misdirections(cfg, self), test.name)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -66,19 +67,47 @@ func (v *View) Complete(m *zab.Member, committed *zab.Configuration) string {
 	if source.ClientPort == 0 {
 		return m.Address
 	}
-	completed := given.server
-	completed.ClientPort = source.ClientPort
-	completed.ClientHost = completed.Host
-	if hasOwnClientHost(&source) {
-		completed.ClientHost = source.ClientHost
-	}
+	completed := withClientAddress(given.server, &source)
 	return completed.String()
 }
 
-// hasOwnClientHost reports whether clients reach a server at another host than servers do.
-func hasOwnClientHost(s *wire.EnsembleServer) bool {
-	if s.ClientHost == "" || s.ClientHost == s.Host {
-		return false
+// withClientAddress returns a member's line with the address for clients from another line of the same server, whose own
+// host may be 0.0.0.0.
+func withClientAddress(line wire.EnsembleServer, source *wire.EnsembleServer) wire.EnsembleServer {
+	line.ClientPort = source.ClientPort
+	line.ClientHost = line.Host
+	if memberlist.HasOwnClientHost(source) {
+		line.ClientHost = source.ClientHost
 	}
-	return !wire.EnsembleAddress{Host: s.ClientHost}.Anywhere()
+	return line
+}
+
+// Misdirection is a member that serves clients at another address than the configuration has for it.
+type Misdirection struct {
+	ID             zxid.ServerID
+	Listed, Actual string
+}
+
+// Misdirections compares the members' addresses for clients with those that the servers were started with. A reconfig
+// changes only the former. The argument 'self' is this server.
+func (v *View) Misdirections(cfg *zab.Configuration, self zxid.ServerID) (found []Misdirection) {
+	for i := range cfg.Members {
+		m := &cfg.Members[i]
+		known := v.find(m.ID)
+		stored, announced := known.lineOf(m).server, &known.announced.server
+		if stored.ClientPort == 0 || announced.ClientPort == 0 || !memberlist.SameHost(stored.Host, announced.Host) {
+			continue // unknown, or a move of the whole server, which is reported in other ways
+		}
+		actual := withClientAddress(stored, announced)
+		if memberlist.SameClientAddress(&stored, &actual) {
+			continue
+		}
+		// Behind NAT, a server's own line names a host for clients that no other server's line for it has.
+		onlyListensElsewhere := stored.ClientPort == actual.ClientPort && !memberlist.HasOwnClientHost(&stored)
+		confirmed := m.ID != self && known.listed != nil && memberlist.SameClientAddress(&known.listed.server, &actual)
+		if !onlyListensElsewhere || confirmed {
+			found = append(found, Misdirection{m.ID, stored.ClientAddress(), actual.ClientAddress()})
+		}
+	}
+	return found
 }

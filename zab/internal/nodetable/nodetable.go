@@ -62,6 +62,13 @@ type Situation struct {
 
 	// Connected are the leader and its followers; empty on other servers.
 	Connected []Server
+
+	// SameAddress compares addresses that may be spelled differently; nil compares their text.
+	SameAddress func(a, b string) bool
+}
+
+func (s *Situation) sameAddress(a, b *Row) bool {
+	return a.Address == b.Address || s.SameAddress != nil && s.SameAddress(a.Address, b.Address)
 }
 
 // Action is what a leader should do.
@@ -154,7 +161,11 @@ func (s *Situation) outdated() bool {
 	if s.Table.WrittenFor == nil {
 		return false
 	}
-	return !slices.EqualFunc(s.Table.WrittenFor, s.Members, func(a, b Row) bool { return a.ID == b.ID && a.Voter == b.Voter })
+	return !slices.EqualFunc(s.Table.WrittenFor, s.Members, func(then, now Row) bool {
+		// A standalone server's first address comes from its table, which still has to add the other servers.
+		moved := then.Address != "" && !s.sameAddress(&then, &now)
+		return then.ID == now.ID && then.Voter == now.Voter && !moved
+	})
 }
 
 // quorumHas reports whether a quorum of the present voters runs with a table.
@@ -216,7 +227,7 @@ func (s *Situation) awaited(wanted []Row) (ids []zxid.ServerID) {
 		if !row.Voter || row.ID == s.Self {
 			continue
 		}
-		if s.isVoter(row.ID) && find(s.Members, row.ID).Address == row.Address {
+		if s.isVoter(row.ID) && s.sameAddress(find(s.Members, row.ID), &row) {
 			continue
 		}
 		if server := s.server(row.ID); !server.UpToDate || server.Table != s.Table.Hash {
@@ -239,7 +250,7 @@ func (s *Situation) Request() *Request {
 		return nil
 	}
 	wanted := s.Wanted()
-	r := differences(s.Members, wanted)
+	r := s.differences(wanted)
 	if len(r.Adds)+len(r.Changes)+len(r.Removes) == 0 {
 		return nil
 	}
@@ -258,18 +269,18 @@ func (s *Situation) Request() *Request {
 	return r
 }
 
-func differences(members, wanted []Row) *Request {
+func (s *Situation) differences(wanted []Row) *Request {
 	r := &Request{}
 	for _, row := range wanted {
-		member := find(members, row.ID)
+		member := find(s.Members, row.ID)
 		switch {
 		case member == nil:
 			r.Adds = append(r.Adds, row.ID)
-		case member.Voter != row.Voter, !member.Vote.Equal(row.Vote), member.Address != row.Address:
+		case member.Voter != row.Voter, !member.Vote.Equal(row.Vote), !s.sameAddress(member, &row):
 			r.Changes = append(r.Changes, row.ID)
 		}
 	}
-	for _, member := range members {
+	for _, member := range s.Members {
 		if find(wanted, member.ID) == nil {
 			r.Removes = append(r.Removes, member.ID)
 		}

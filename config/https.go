@@ -31,7 +31,7 @@ func (c *Config) validateHTTPS(p *Problems) {
 		if h.Address == "" {
 			continue
 		}
-		h.Effective(&c.TLS.Certificates).validate(table, p)
+		c.validateCertificates(table, h.Effective(&c.TLS.Certificates), p)
 	}
 }
 

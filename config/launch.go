@@ -29,6 +29,8 @@ type Launch struct {
 	MappedLogins bool
 	// Staged has files that are about to be installed, for a check; nil for none.
 	Staged *staging.Folder `json:"-"`
+	// TextOnly is for a check; see Config.TextOnly.
+	TextOnly bool `json:"-"`
 	// ShellTexts replace the contents of shell files, by path, so that an earlier version of them can be parsed. A nil
 	// text stands for a missing file.
 	ShellTexts map[string][]byte `json:"-"`

@@ -57,6 +57,7 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.Unmet] = true               // only a zoo.cfg sets it
 	reached[&c.SASL.InheritsLogins] = true // only a zoo.cfg sets it
 	reached[&c.SASL.EarlierLogins] = true  // the data directory decides it
+	reached[&c.TextOnly] = true            // only a check sets it
 	for _, s := range c.settings() {
 		reached[s.field] = true
 	}

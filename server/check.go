@@ -22,6 +22,7 @@ import (
 // refuses can connect to another server.
 func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *config.Table, data string, warnings []config.Problem, err error) {
 	f.Nodes, f.TLS = f.Staged.Path(f.Nodes), f.Staged.Path(f.TLS)
+	f.Launch.TextOnly = textOnly
 	if f.Nodes != "" && f.ID == 0 && f.Settings == "" && f.Data == "" {
 		t, err := config.LoadTable(f.Nodes)
 		if err != nil {
@@ -32,14 +33,14 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		}
 	}
 	if f.Nodes != "" && f.Settings != "" { // Resolve would report only the first file with mistakes
-		_, settingsErr := config.LoadStaged(f.Settings, f.Staged, func(*config.Config) {})
+		_, settingsErr := config.LoadStaged(f.Settings, f.Staged, func(c *config.Config) { c.TextOnly = textOnly })
 		_, tableErr := config.LoadTable(f.Nodes)
 		if settingsErr != nil && tableErr != nil {
 			return nil, "", nil, append(ProblemsIn(settingsErr), ProblemsIn(tableErr)...)
 		}
 	}
 	p, err := Resolve(f)
-	if err == nil {
+	if err == nil && !textOnly {
 		err = p.refuseZooKeeperData()
 	}
 	if err == nil {

@@ -148,7 +148,7 @@ func (f Flags) replacedFiles(c *config.Config) (warnings config.Problems) {
 // checkTLS returns an error if --tls names nothing that this server can use. Call it after useTLS.
 func (f Flags) checkTLS(c *config.Config, t *config.Table) error {
 	switch {
-	case f.TLS == "":
+	case f.TLS == "", c.TextOnly:
 		return nil
 	case f.namesSecret():
 		text, err := textfile.Read(f.TLS)

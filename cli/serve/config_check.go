@@ -41,7 +41,8 @@ func newConfigCommand(env *cluster.Environment) *cobra.Command {
 		Short: "Find all mistakes in a node table, settings or zoo.cfg",
 		Long: `Report all mistakes at once, each with its file, line and value, and how to correct it.
 Then open the certificates, and try the directories and addresses. Run it as the server's
-user on the server's machine, or use --text-only.
+user on the server's machine. Elsewhere, as in CI, use --text-only, which needs neither
+the server's number nor its keys, certificates and JAAS file.
 
 If the data directory has ZooKeeper's data, also rehearse the replacement in a scratch
 directory, and say which clients the server would reject while a ZooKeeper leads.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -68,6 +69,24 @@ func TestServerThatRanAloneGetsANodeTable(t *testing.T) {
 			t.Errorf("%s: the directory belongs to server %d", test.name, id.Server)
 		}
 		_ = d.Close(true)
+	}
+}
+
+// The session of a health check causes the id. After a crash, its record may be in the tree or only in the log.
+func TestEpochIDIsNoWriteOfAClient(t *testing.T) {
+	state := replica.NewState()
+	state.Apply(record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, nil)), nil)
+	for _, z := range []zxid.Zxid{zxid.New(1, 1), zxid.New(1, 2)} { // the second one replaces the list
+		txn := tree.Transaction{
+			Op:         tree.OpMulti,
+			Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
+			Body:       lineage.Identify(state.Tree, z.Epoch(), 7),
+		}
+		id := record.View(record.Append(nil, state.Chain, z, record.Transaction, tree.AppendTransaction(nil, &txn)))
+		require.Zero(t, writtenNodes(state, &zab.Recovered{Tail: []record.Record{id}}))
+		state.Apply(id, nil)
+		require.NotEmpty(t, lineage.Read(state.Tree).IDs)
+		require.Zero(t, writtenNodes(state, &zab.Recovered{}))
 	}
 }
 

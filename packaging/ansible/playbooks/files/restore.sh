@@ -102,7 +102,7 @@ elif [ "$mode" = contains ]; then
     set -- "$@" --contains "$mark"
     shift
   done
-  state=$($program backup verify -o json "$@" "$source" 2>/dev/null) || true # it answers for a damaged source, too
+  state=$($program backup verify -o json "$@" "$source" 2>/dev/null) || true # no, unknown and damage have statuses, and still give answers
   printf '{answers: [%s]}\n' "$(printf '%s\n' "$state" | grep -o '"answer": *"[a-z]*"' | cut -d : -f 2 | paste -s -d ,)"
 else
   zabkeeper backup restore --data /var/lib/zabkeeper --config /etc/zabkeeper/server.toml "$@" "$source"

@@ -15,6 +15,19 @@ func (t *Tree) MirrorNodes(yield func(*wire.MirrorNode) bool) {
 	}
 }
 
+// ScanNodes is MirrorNodes without allocations. Each znode is valid only until the next one is yielded.
+func (t *Tree) ScanNodes(yield func(*wire.MirrorNode) bool) {
+	var w walker
+	var m wire.MirrorNode
+	for n := t.root; n != nil; n = w.next(n) {
+		m = mirrorNode(n, n.appendPath(m.Path[:0]))
+		m.ACL = t.aclOf(n)
+		if !yield(&m) {
+			return
+		}
+	}
+}
+
 // mirrorNode returns a znode without its ACL.
 func mirrorNode(n *znode, path []byte) wire.MirrorNode {
 	r := n.revision()

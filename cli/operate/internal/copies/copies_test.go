@@ -154,7 +154,14 @@ func (l ledger) examine(t *testing.T, dir string, f form, wanted []Mark) Report 
 	if f != asLog {
 		dir = ""
 	}
-	return Examine(&backup.Loaded{State: state}, dir, wanted)
+	loaded := backup.Loaded{State: state}
+	if f == asLog && l.identifies { // the others cover the replay of the log before a snapshot
+		loaded.State = replica.NewState()
+		for _, r := range l.records {
+			loaded.LastChange.Apply(loaded.State, r)
+		}
+	}
+	return Examine(&loaded, dir, wanted)
 }
 
 // recordSource replaces the list of epochs by that of a new cluster to which the state was restored.
@@ -292,7 +299,7 @@ func TestOldBackupIsFoundWithoutALog(t *testing.T) {
 }
 
 func TestSessionThatExpiresAfterASnapshotIsNoChange(t *testing.T) {
-	before := newLedger().then("lock /lock").then("set /a")
+	before := beginLedger(false).then("lock /lock").then("set /a")
 	l := before.then("expire")
 	dir := ledger{records: l.records}.store(t)
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "snap"), 0o700))

@@ -76,11 +76,12 @@ func Examine(state *backup.Loaded, dir string, wanted []Mark) Report {
 	return report
 }
 
-// knowsLastChange reports whether a replay of the older log could tell no more about the last change.
+// knowsLastChange reports whether the mark is good enough without a replay of the older log. With an id, the
+// tree's last change is, unless its whole epoch may have had only ephemeral znodes, as after a rollback.
 func (c *examined) knowsLastChange() bool {
 	m := c.lastChange
-	isShownByZnode := m.source == fromZnode && c.newest.acls == 0 && c.znodes.Find(m.change.zxid).ID != 0
-	return !c.incomplete && (m.source == fromLog || isShownByZnode)
+	hasLastingWrite := c.newest.lastWritten.zxid.Epoch() == m.change.zxid.Epoch()
+	return !c.incomplete && (m.source == fromLog || hasLastingWrite && c.znodes.Find(m.change.zxid).ID != 0)
 }
 
 func (c *examined) replay(dir string, wanted []Mark) {

@@ -22,7 +22,7 @@ type survey struct {
 
 func surveyOf(t *tree.Tree) *survey {
 	s := &survey{}
-	for n := range t.MirrorNodes {
+	for n := range t.ScanNodes {
 		if disk.BelongsToServers(n.Path) {
 			continue
 		}
@@ -35,11 +35,13 @@ func surveyOf(t *tree.Tree) *survey {
 		}
 		s.lastChildren = max(s.lastChildren, zxid.Zxid(n.Pzxid))
 
-		access := mix(0, crcOf(n.Path), n.Czxid, n.Ctime, int64(n.Aversion), crcOf(n.ACL.Bytes()))
+		// A zxid with its time identifies a write, so the data and the first ACL need not be read.
+		access := mix(0, crcOf(n.Path), n.Czxid, n.Ctime)
 		if n.Aversion != 0 {
+			access = mix(access, int64(n.Aversion), crcOf(n.ACL.Bytes()))
 			s.acls += access
 		}
-		s.content += mix(access, n.Mzxid, n.Mtime, crcOf(n.Data))
+		s.content += mix(access, n.Mzxid, n.Mtime)
 		s.created += uint64(n.Created)
 	}
 	s.highest = max(s.highest, s.lastChildren)

@@ -113,8 +113,7 @@ func (j *Job) TerminateOnce() {
 func (j *Job) Running() bool {
 	commandHasEnded := errors.Is(j.command.Signal(syscall.Signal(0)), os.ErrProcessDone)
 	if commandHasEnded && !j.pidIsFree && syscall.Kill(-j.command.Pid, 0) == syscall.ESRCH {
-		j.pidIsFree = true
-		j.watchdog.SendPID(0)
+		j.freePID()
 	}
 	// Every descendant is below an orphan by now. Unlike a list of all processes, that misses none
 	// that forks and exits meanwhile.
@@ -130,6 +129,18 @@ func (j *Job) Running() bool {
 		return len(pids) > 0
 	}
 	return !j.o.OnTerminal || j.command.Signal(syscall.Signal(0)) == nil
+}
+
+// freePID records that the command and its process group have ended.
+func (j *Job) freePID() {
+	j.pidIsFree = true
+	if j.o.OnTerminal {
+		j.watchdog.SendPID(0)
+		return
+	}
+	// The watchdog has nothing left to kill. Without it, one system call usually shows that no child is left.
+	j.watchdog.Stop()
+	j.watchdog = nil
 }
 
 // isCommandsID reports whether a number is that of the command, or of the process group that it has started.

@@ -19,8 +19,7 @@ import (
 // is the only way to recognize a descendant that has changed its environment or process group. Call it
 // before the command starts.
 func (j *Job) adoptOrphans() {
-	before, listed := children()
-	if !listed {
+	if !hasOwnProc() {
 		return
 	}
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
@@ -29,7 +28,7 @@ func (j *Job) adoptOrphans() {
 	}
 	j.adopts = true
 	j.priorChildren = map[int]uint64{}
-	for _, child := range before {
+	for _, child := range children() {
 		j.priorChildren[child.PID] = child.Starttime
 	}
 	signal.Notify(j.events, syscall.SIGCHLD)
@@ -63,8 +62,10 @@ func (j *Job) reapOrphans() {
 	if !j.adopts {
 		return
 	}
-	all, _ := children()
-	for _, child := range all {
+	if _, hasZombies := peekAtChildren(); !hasZombies {
+		return
+	}
+	for _, child := range children() {
 		if process.HasEnded(&child) && !j.hasStarted(child.PID) {
 			_, _ = syscall.Wait4(child.PID, nil, syscall.WNOHANG, nil) // its status is of no interest
 		}
@@ -75,20 +76,32 @@ func (j *Job) reapOrphans() {
 // because the list may lack its children.
 func (j *Job) hasOrphans() bool {
 	isAdopted := func(child procfs.ProcStat) bool { return j.hasAdopted(&child) }
-	if all, _ := children(); !slices.ContainsFunc(all, isAdopted) {
+	if !slices.ContainsFunc(children(), isAdopted) {
 		return false
 	}
 	j.reapOrphans()
-	all, _ := children()
-	return slices.ContainsFunc(all, isAdopted)
+	return slices.ContainsFunc(children(), isAdopted)
 }
 
-// children returns the children of this process, if /proc lists them.
-func children() (own []procfs.ProcStat, listed bool) {
+// peekAtChildren reports whether this process has children, and whether one of them has ended. It reaps none. Ask it
+// before reading /proc, which takes dozens of system calls, and would delay each handover of a lock.
+func peekAtChildren() (hasChildren, hasZombies bool) {
+	var info unix.Siginfo
+	err := unix.Waitid(unix.P_ALL, 0, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil)
+	if errors.Is(err, unix.ECHILD) {
+		return false, false
+	}
+	return true, err != nil || info.Signo != 0 // after another error, /proc must tell
+}
+
+// children returns the children of this process. It requires hasOwnProc.
+func children() (own []procfs.ProcStat) {
+	if hasChildren, _ := peekAtChildren(); !hasChildren {
+		return nil
+	}
 	pids, listed := childrenOfThreads()
 	if !listed {
-		var all procfs.Procs
-		all, listed = listAll()
+		all, _ := listAll()
 		for _, p := range all {
 			pids = append(pids, p.PID)
 		}
@@ -98,18 +111,12 @@ func children() (own []procfs.ProcStat, listed bool) {
 			own = append(own, stat)
 		}
 	}
-	return own, listed
+	return own
 }
 
 // childrenOfThreads asks the kernel for the children of this process. That is much faster than a look
-// at every process, which would delay each handover of a lock, but not all kernels offer it.
+// at every process, but not all kernels offer it.
 func childrenOfThreads() (pids []int, listed bool) {
-	if !hasOwnProc() {
-		return nil, false
-	}
-	if errors.Is(unix.Waitid(unix.P_ALL, 0, nil, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil), unix.ECHILD) {
-		return nil, true
-	}
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil {
 		return nil, false

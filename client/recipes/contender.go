@@ -10,9 +10,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// positionInterval is how often a waiting contender counts the participants ahead of it, if LockOptions.Waiting is set.
-// This interval does not delay getting the lock, because a watch tells the contender when its predecessor is gone.
-const positionInterval = time.Second
+// positionInterval returns how long a waiting contender pauses before it counts the participants ahead of it again, if
+// LockOptions.Waiting is set. Each count lists the whole queue, so those at its end count rarely. The pause does not delay
+// getting the lock, because a watch tells the contender when its predecessor is gone.
+func positionInterval(ahead int) time.Duration {
+	return max(time.Second, time.Duration(ahead)*time.Second/4)
+}
 
 // contender is one attempt to get to the front of a queue of ephemeral
 // sequential znodes, in one session.
@@ -166,8 +169,6 @@ func (q *contender) awaitPredecessor(ctx context.Context, gone watch, ahead int)
 		return err
 	}
 	defer gone.stop()
-	tick := time.NewTicker(positionInterval)
-	defer tick.Stop()
 	q.options.Waiting(ahead)
 	for {
 		select {
@@ -175,7 +176,7 @@ func (q *contender) awaitPredecessor(ctx context.Context, gone watch, ahead int)
 			return e.Err
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-tick.C:
+		case <-time.After(positionInterval(ahead)):
 			now, err := q.blockers(ctx)
 			if err != nil {
 				return err

@@ -4,8 +4,10 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -112,5 +114,40 @@ func TestAHandoverTakesFourRequests(t *testing.T) {
 		// The release, the listing, the watch on the new holder's znode, and its confirmation.
 		assert.Equal(w, map[wire.OpCode]int{wire.OpMulti: 2 * waiters, wire.OpGetChildren2: waiters, wire.OpGetData: waiters}, got)
 		require.NoError(w, (<-next).Release(w.Context()))
+	})
+}
+
+// Each listing has three names for each participant, so a hundred of them a second would slow the handovers.
+func TestALongQueueCountsItsPositionsRarely(t *testing.T) {
+	const waiters, seconds = 100, 60
+	withFixture(t, func(w *fixture) {
+		var clients []*client.Client
+		ctx, cancel := context.WithCancel(w.Context())
+		first, err := recipes.NewRWLock(w.dialInto(&clients), "/lock", recipes.LockOptions{}).Write().Acquire(ctx)
+		require.NoError(w, err)
+		var positions [waiters]atomic.Int64
+		var all sync.WaitGroup
+		for i := range waiters {
+			o := recipes.LockOptions{Waiting: func(ahead int) { positions[i].Store(int64(ahead)) }}
+			lock := recipes.NewRWLock(w.dialInto(&clients), "/lock", o).Write()
+			all.Go(func() { _, _ = lock.Acquire(ctx) }) // all but the first are canceled
+			synctest.Wait()
+		}
+		defer w.close(clients...)
+		defer all.Wait()
+		defer cancel()
+		var listings atomic.Int64
+		w.server.Decide(func(r clienttest.Request) clienttest.Action {
+			if r.Op == wire.OpGetChildren2 {
+				listings.Add(1)
+			}
+			return clienttest.Answer
+		})
+		require.NoError(w, first.Release(ctx))
+		time.Sleep(seconds * time.Second)
+		assert.Less(w, listings.Load(), int64(20*seconds))
+		for i := 1; i < waiters; i++ {
+			assert.Equal(w, int64(i), positions[i].Load())
+		}
 	})
 }

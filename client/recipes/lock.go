@@ -16,7 +16,8 @@ type LockOptions struct {
 	// Identifier is what other participants see of this one, as in kazoo.
 	Identifier string
 	// Waiting is called with the number of participants ahead in the queue, when the
-	// wait begins and whenever the number changes.
+	// wait begins and when the number has changed. The number is checked every second
+	// near the front, and less often further back.
 	Waiting func(ahead int)
 	// Curator has no effect: locks and elections always exclude those of Curator.
 	Curator bool

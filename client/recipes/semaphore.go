@@ -136,7 +136,7 @@ func (s *Semaphore) waitWhileFree(ctx context.Context, waiter *contender) error 
 		}
 		// Wait only briefly, and then check again. The head of the queue may have begun to wait for a lock at the same
 		// path, and then stays in the queue for long.
-		briefly, cancel := context.WithTimeout(ctx, positionInterval)
+		briefly, cancel := context.WithTimeout(ctx, time.Second)
 		err = untilGone(briefly, s.c, child(waiter.path, ahead[len(ahead)-1].name))
 		timedOut := briefly.Err() != nil && ctx.Err() == nil
 		cancel()

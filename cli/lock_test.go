@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -162,4 +163,14 @@ func TestTheJobGetsTheClusterAndNoPassword(t *testing.T) {
 		assert.Subset(t, strings.Split(stdout, "\n"), []string{"ZABKEEPER_SERVERS=" + addr + "/app", "ZABKEEPER_AUTH=digest:bob:own"})
 		assert.NotContains(t, stdout, "hidden-word")
 	}
+}
+
+// With Go's default, most of a hundred waiters collect garbage just when it is their turn.
+func TestLockCollectsGarbageLate(t *testing.T) {
+	const goDefault = 100
+	_, addr := newServer(t)
+	t.Setenv("GOGC", "")
+	defer debug.SetGCPercent(debug.SetGCPercent(goDefault))
+	succeed(t, "lock", "--server", addr, "/l", "true")
+	require.Greater(t, debug.SetGCPercent(goDefault), goDefault)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
@@ -171,6 +172,7 @@ func runLocked(cmd *cobra.Command, env *cluster.Environment, f *lockFlags, args 
 		return err
 	}
 	l.holder = h
+	gctune.Postpone() // the program's start almost fills the heap, so the first collection would delay the handover
 	return run(l, cmd.Context())
 }
 

@@ -34,6 +34,10 @@ const (
 // must not take CPU time from the servers it measures.
 func Relax() { setPercent(gcPercentMax) }
 
+// Postpone lets a small heap grow to 8 MB, instead of 4 MB, before a collection. That suits a command that allocates
+// little after its start, and then usually needs no collection at all.
+func Postpone() { setPercent(200) }
+
 // Tighten makes garbage collections frequent. That suits recovery: a server
 // must not need much more memory when it starts than later. A collection takes little
 // time, because znodes have no pointers.

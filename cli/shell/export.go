@@ -4,8 +4,6 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/treesession"
+	"github.com/zabkeeper/zabkeeper/cli/internal/usershell"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
@@ -133,7 +132,7 @@ func matchingImport(export *cobra.Command, args []string) string {
 	command := "zabkeeper import FILE"
 	for _, flag := range []string{"cluster", "server", "ca", "cert", "key"} {
 		if value := export.Flag(flag).Value.String(); value != "" {
-			command += " --" + flag + " " + quoteForSh(value)
+			command += " --" + flag + " " + usershell.Quote(value)
 		}
 	}
 	if export.Flag("tls").Value.String() == "true" {
@@ -143,17 +142,7 @@ func matchingImport(export *cobra.Command, args []string) string {
 		command += " --auth LOGIN" // the password must stay out of logs
 	}
 	if address := cluster.Address(args); address != "" {
-		command += " " + quoteForSh(address)
+		command += " " + usershell.Quote(address)
 	}
 	return command
-}
-
-var plainShWord = regexp.MustCompile(`^[\w/:,.-]+$`)
-
-// quoteForSh quotes a word for the user's shell, which has more special characters than ours.
-func quoteForSh(word string) string {
-	if plainShWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

@@ -31,12 +31,12 @@ func (o *output) String() string {
 // TestLongListsAppearAtOnce: a command prints what it has found before it reads the rest.
 func TestLongListsAppearAtOnce(t *testing.T) {
 	s, addr := newServer(t)
-	run("create /a\ncreate /a/first\ncreate /z\ncreate /z/last\n", "cli", addr)
+	run("create /a\ncreate /a/first\ncreate /z\ncreate /z/deeper\ncreate /z/deeper/last\n", "cli", addr)
 	for _, command := range []string{"ls -R /", "find /", "tree /"} {
 		var out output
 		var before string
 		s.Decide(func(r clienttest.Request) clienttest.Action {
-			if r.Op == wire.OpGetChildren2 && r.Path == "/z/last" {
+			if r.Op == wire.OpGetChildren2 && r.Path == "/z/deeper/last" {
 				before = out.String()
 			}
 			return clienttest.Answer

@@ -39,12 +39,11 @@ type Comparison struct {
 }
 
 const (
-	// compareAtOnce is how many znodes are read in parallel.
-	compareAtOnce = 256
-	// reportEvery is how many znodes are compared before their differences are reported. Until then, their data stays
-	// in memory, up to valueBytesMax for each side of a znode.
-	reportEvery   = 1 << 13
-	valueBytesMax = 4 << 10
+	// Znodes that differ are read again together, when there are this many, or when the first has waited this long.
+	suspectsMax    = 1 << 15
+	suspectWaitMax = 10 * time.Second
+	// progressEvery is how many znodes are compared between two calls of Comparison.Compared.
+	progressEvery = 1 << 10
 	// A znode that changes while it is read can differ for a moment. So it only counts as different if it still
 	// differs after attemptsMax attempts.
 	attemptsMax  = 5
@@ -54,98 +53,149 @@ const (
 // Run walks both trees level by level, and calls the given function for every difference. It ignores nodes that
 // describe the cluster itself: its members, and the statistics of quotas.
 func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error {
-	nodes := 0
-	for level := []string{"/"}; len(level) > 0; {
-		var next []string
-		for batch := range slices.Chunk(level, reportEvery) {
-			results := make([]nodeResult, len(batch))
-			parallel.For(len(batch), compareAtOnce, func(i int) { results[i] = c.node(ctx, batch[i]) })
-			for i, r := range results {
-				if errors.Is(r.err, client.ErrNoAuth) && c.Unreadable != nil {
-					c.Unreadable(batch[i])
-					continue
-				}
-				if r.hidden && c.HiddenDigests != nil {
-					c.HiddenDigests(batch[i])
-				}
-				if r.err != nil {
-					return fmt.Errorf("%s: %w", batch[i], r.err)
-				}
-				if r.what != "" {
-					if err := each(c.report(ctx, batch[i], &r)); err != nil {
-						return err
-					}
-				}
-				next = append(next, r.children...)
-			}
-			nodes += len(batch)
-			if c.Compared != nil {
-				c.Compared(nodes)
-			}
+	r := &diffRun{Comparison: c, each: each}
+	for r.roots = []string{"/"}; len(r.roots) > 0; {
+		roots := r.roots
+		r.roots = nil
+		err := parallel.Walk[string, nodeResult]{
+			Read: func(path string, budget *parallel.Budget) (nodeResult, []string, error) {
+				result, err := c.node(ctx, path, budget)
+				return result, result.children, err
+			},
+			Visit: func(path string, result nodeResult, err error) error { return r.visit(ctx, path, &result, err) },
+		}.Run(roots...)
+		if err != nil {
+			return err
 		}
-		level = next
+		if err := r.settle(ctx); err != nil {
+			return err
+		}
+	}
+	if c.Compared != nil {
+		c.Compared(r.nodes)
 	}
 	return nil
 }
 
+// diffRun is the state of one Run.
+type diffRun struct {
+	*Comparison
+	each     func(Difference) error
+	nodes    int
+	suspects []suspect
+	roots    []string // subtrees that both clusters have got since the walk passed their parents
+}
+
+// suspect is a znode that differed when it was last read.
+type suspect struct {
+	path   string
+	readAt time.Time
+	walked []string // the children that the walk knows, sorted
+}
+
+// visit takes the first result for a znode.
+func (r *diffRun) visit(ctx context.Context, path string, result *nodeResult, err error) error {
+	r.nodes++
+	if r.nodes%progressEvery == 0 && r.Compared != nil {
+		r.Compared(r.nodes)
+	}
+	if err == nil && result.what != "" {
+		r.suspects = append(r.suspects, suspect{path, time.Now(), result.children})
+	} else if err := r.report(path, result, err); err != nil {
+		return err
+	}
+	if len(r.suspects) == suspectsMax || len(r.suspects) > 0 && time.Since(r.suspects[0].readAt) > suspectWaitMax {
+		return r.settle(ctx)
+	}
+	return nil
+}
+
+// settle compares the suspects until they are the same in both clusters, at most attemptsMax times in all. Each pause
+// counts from the znode's own last read, so the pauses of all suspects overlap.
+func (r *diffRun) settle(ctx context.Context) error {
+	for attempt := 2; len(r.suspects) > 0; attempt++ {
+		suspects := r.suspects
+		r.suspects = nil
+		err := parallel.Walk[suspect, nodeResult]{
+			Read: func(s suspect, budget *parallel.Budget) (nodeResult, []suspect, error) {
+				if pause := attemptPause - time.Since(s.readAt); pause > 0 && !wait.For(pause, ctx.Done()) {
+					return nodeResult{}, nil, ctx.Err()
+				}
+				result, err := r.node(ctx, s.path, budget)
+				return result, nil, err
+			},
+			Visit: func(s suspect, result nodeResult, err error) error {
+				if err == nil && result.what != "" && attempt < attemptsMax {
+					r.suspects = append(r.suspects, suspect{s.path, time.Now(), s.walked})
+					return nil
+				}
+				for _, child := range result.children {
+					if _, isKnown := slices.BinarySearch(s.walked, child); !isKnown {
+						r.roots = append(r.roots, child)
+					}
+				}
+				return r.report(s.path, &result, err)
+			},
+		}.Run(suspects...)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// report passes on the final result for a znode.
+func (r *diffRun) report(path string, result *nodeResult, err error) error {
+	switch {
+	case errors.Is(err, client.ErrNoAuth) && r.Unreadable != nil:
+		r.Unreadable(path)
+		return nil
+	case err != nil:
+		return fmt.Errorf("%s: %w", path, err)
+	case result.hidden && r.HiddenDigests != nil:
+		r.HiddenDigests(path)
+	}
+	if result.what == "" {
+		return nil
+	}
+	return r.each(Difference{Path: path, What: result.what, A: result.a, B: result.b})
+}
+
 type nodeResult struct {
 	what     string
-	a, b     []byte   // the data, if it differs and is short
-	isLong   bool     // the data differs, and must be read again
+	a, b     []byte   // the data, if it differs
 	children []string // paths that both clusters have
 	hidden   bool     // the ACLs look equal, but the servers hide their password hashes
-	err      error
 }
 
-func (r *nodeResult) keepValues(a, b []byte) {
-	r.isLong = max(len(a), len(b)) > valueBytesMax
-	if !r.isLong {
-		r.a, r.b = a, b
-	}
-}
-
-// report returns the difference at a path. It lacks the data if that cannot be read again.
-func (c *Comparison) report(ctx context.Context, path string, r *nodeResult) Difference {
-	d := Difference{Path: path, What: r.what, A: r.a, B: r.b}
-	if !r.isLong {
-		return d
-	}
-	a, _, errA := c.A.Get(ctx, path)
-	b, _, errB := c.B.Get(ctx, path)
-	if errA == nil && errB == nil {
-		d.A, d.B = a, b
-	}
-	return d
-}
-
-// node compares a znode until it is the same in both clusters, at most attemptsMax times.
-func (c *Comparison) node(ctx context.Context, path string) (r nodeResult) {
+// node compares a znode once.
+func (c *Comparison) node(ctx context.Context, path string, budget *parallel.Budget) (r nodeResult, _ error) {
 	if describesCluster(c.A, path) && describesCluster(c.B, path) {
-		return r
+		return r, nil
 	}
-	for attempt := 1; ; attempt++ {
-		a, errA := view(ctx, c.A, path)
-		b, errB := view(ctx, c.B, path)
-		if r.err = errors.Join(errA, errB); r.err != nil {
-			return r
-		}
-		if r.what = c.difference(&a, &b); r.what == "" || attempt == attemptsMax {
-			r.hidden = hidesDigests(&a, &b)
-			if !a.absent && !b.absent && !bytes.Equal(a.Data, b.Data) {
-				r.keepValues(a.Data, b.Data)
-			}
-			for _, name := range a.names {
-				if _, both := slices.BinarySearch(b.names, name); both {
-					r.children = append(r.children, strings.TrimSuffix(path, "/")+"/"+name)
-				}
-			}
-			return r
-		}
-		if !wait.For(attemptPause, ctx.Done()) {
-			r.err = ctx.Err()
-			return r
+	// Expect the second znode to be as large as the first, so that the first is rarely fetched in vain.
+	first := 0
+	a, err := view(ctx, c.A, path, func(bytes int) error {
+		first = bytes
+		return budget.Reserve(2 * bytes)
+	})
+	if err != nil {
+		return r, err
+	}
+	b, err := view(ctx, c.B, path, func(bytes int) error { return budget.Reserve(first + bytes) })
+	if err != nil {
+		return r, err
+	}
+	r.what, r.hidden = c.difference(&a, &b), hidesDigests(&a, &b)
+	if !a.absent && !b.absent && !bytes.Equal(a.Data, b.Data) {
+		r.a, r.b = a.Data, b.Data
+	}
+	for _, name := range a.names {
+		if _, both := slices.BinarySearch(b.names, name); both {
+			r.children = append(r.children, strings.TrimSuffix(path, "/")+"/"+name)
 		}
 	}
+	return r, nil
 }
 
 // describesCluster reports whether a client's path, with its chroot, is one of the znodes in /zookeeper that differ
@@ -164,9 +214,9 @@ type nodeView struct {
 	names  []string // of its children, sorted
 }
 
-func view(ctx context.Context, cluster *client.Client, path string) (v nodeView, err error) {
+func view(ctx context.Context, cluster *client.Client, path string, reserve func(bytes int) error) (v nodeView, err error) {
 	v.top = path == "/"
-	v.Znode, err = subtree.Reader{Client: cluster, Ephemerals: true}.Read(ctx, path)
+	v.Znode, err = subtree.Reader{Client: cluster, Ephemerals: true}.ReadWithin(ctx, path, reserve)
 	if err == nil && v.Stat.NumChildren > 0 {
 		v.names, _, err = cluster.ListAll(ctx, path)
 	}

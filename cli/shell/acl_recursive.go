@@ -42,8 +42,17 @@ type aclOutcome struct {
 
 // run returns the new stat of the root.
 func (c *aclChange) run(ctx context.Context) (client.Stat, error) {
-	change := func(path string) (aclOutcome, error) { return c.changeNode(ctx, path) }
-	err := parallel.Levels([]string{c.root}, parallelMax, change, c.record)
+	err := parallel.Walk[string, aclOutcome]{
+		Read: func(path string, budget *parallel.Budget) (aclOutcome, []string, error) {
+			o, err := c.changeNode(ctx, path, budget)
+			var children []string
+			for _, name := range o.children {
+				children = append(children, childPath(path, name))
+			}
+			return o, children, err
+		},
+		Visit: c.record,
+	}.Run(c.root)
 	if c.system.Len() > 0 {
 		_, _ = fmt.Fprintf(c.sh.Stderr, "left out %s, because /zookeeper belongs to the servers\n", &c.system)
 	}
@@ -67,10 +76,10 @@ func (c *aclChange) run(ctx context.Context) (client.Stat, error) {
 // changeNode sets the ACL of one node. It lists the children before it sets the ACL, because the new ACL may forbid
 // listing them. It lists them again afterwards if they have changed in the meantime, or if the old ACL forbade the
 // listing.
-func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, _ error) {
+func (c *aclChange) changeNode(ctx context.Context, path string, budget *parallel.Budget) (o aclOutcome, _ error) {
 	zk := c.sh.client
 	var listed client.Stat
-	o.children, listed, o.listErr = zk.ListAll(ctx, path)
+	o.children, listed, o.listErr = c.list(ctx, path, budget)
 	if o.listErr != nil && !errors.Is(o.listErr, client.ErrNoAuth) {
 		return o, o.listErr
 	}
@@ -95,6 +104,18 @@ func (c *aclChange) changeNode(ctx context.Context, path string) (o aclOutcome, 
 	return o, err
 }
 
+// list returns the names of a node's children, if they fit into the budget.
+func (c *aclChange) list(ctx context.Context, path string, budget *parallel.Budget) ([]string, client.Stat, error) {
+	first, err := c.sh.client.ListPage(ctx, path, client.PageOptions{Limit: firstNamesMax})
+	if err == nil {
+		err = budget.Reserve(parallel.ListBytes(path, first.Stat.NumChildren))
+	}
+	if err != nil {
+		return nil, client.Stat{}, err
+	}
+	return c.sh.completeList(ctx, path, &first)
+}
+
 // set sets a node's ACL. It repeats the request if the reply is lost, because setting an ACL twice does no harm.
 func (c *aclChange) set(ctx context.Context, path string) (stat client.Stat, err error) {
 	for attempt := range aclAttemptsMax {
@@ -109,12 +130,12 @@ func (c *aclChange) set(ctx context.Context, path string) (stat client.Stat, err
 	return stat, err
 }
 
-func (c *aclChange) record(path string, o aclOutcome, err error) (children []string, _ error) {
+func (c *aclChange) record(path string, o aclOutcome, err error) error {
 	if errors.Is(err, client.ErrNoNode) && path != c.root {
-		return nil, nil
+		return nil
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if path == c.root {
 		c.rootStat = o.stat
@@ -135,10 +156,7 @@ func (c *aclChange) record(path string, o aclOutcome, err error) (children []str
 			c.unlisted.Add(path)
 		}
 	}
-	for _, name := range o.children {
-		children = append(children, childPath(path, name))
-	}
-	return children, nil
+	return nil
 }
 
 // isSystem reports whether a node is in the real /zookeeper, and is only included because the

@@ -67,12 +67,9 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 		return result{}, &usageError{"--counter-steps cannot be negative"}
 	}
 	var paths []string
-	err := sh.walk(ctx, from, func(n *node) error {
+	err := sh.walk(ctx, from, scopeOf(in.bool("recursive")), func(n *node) error {
 		if n.denied && n.depth == 0 {
 			return client.ErrNoAuth
-		}
-		if !in.bool("recursive") {
-			n.children = nil
 		}
 		if !n.denied {
 			paths = append(paths, n.path)
@@ -132,7 +129,7 @@ func (sh *shell) listMovable(ctx context.Context, from, to string) (paths []stri
 		return nil, fmt.Errorf("%s do %s", console.Plural(1+below, "node"), advice)
 	}
 	size := 0
-	err := sh.walk(ctx, from, func(n *node) error {
+	err := sh.walk(ctx, from, scope{}, func(n *node) error {
 		switch {
 		case n.denied:
 			return fmt.Errorf("%s: %w", n.path, client.ErrNoAuth)

@@ -69,7 +69,7 @@ func (sh *shell) describeRemains(ctx context.Context, path string, err error) st
 		return unknown
 	}
 	var remains wording.Paths
-	err = sh.walk(ctx, path, func(n *node) error {
+	err = sh.walk(ctx, path, scope{}, func(n *node) error {
 		remains.Add(n.path)
 		return nil
 	})

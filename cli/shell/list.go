@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -78,24 +77,41 @@ func runList(ctx context.Context, sh *shell, in *input) (result, error) {
 
 func listSubtree(ctx context.Context, sh *shell, in *input) (result, error) {
 	found := sh.newLines()
-	err := sh.walk(ctx, in.args[0], func(n *node) error { return found.add(n.path, n.path) })
+	err := sh.walk(ctx, in.args[0], scope{}, func(n *node) error { return found.add(n.path, n.path) })
 	return found.result(), err
 }
 
 // watchSubtree is ZooKeeper's ls -R -w, which watches the children of every node that it lists.
 func watchSubtree(ctx context.Context, sh *shell, in *input) (result, error) {
+	var nodes []*node
+	err := sh.walk(ctx, in.args[0], scope{}, func(n *node) error {
+		nodes = append(nodes, n)
+		return nil
+	})
+	if err != nil {
+		return result{}, err
+	}
 	found := sh.newLines()
-	err := sh.walk(ctx, in.args[0], func(n *node) error {
-		// Set no watches for a single command, because ZooKeeper's shell would exit before any event arrives.
-		if sh.mode != oneCommand && !n.denied {
+	err = parallel.Walk[*node, <-chan client.Event]{
+		Read: func(n *node, budget *parallel.Budget) (<-chan client.Event, []*node, error) {
+			// Set no watches for a single command, because ZooKeeper's shell would exit before any event arrives.
+			if sh.mode == oneCommand || n.denied {
+				return nil, nil, nil
+			}
+			if err := budget.Reserve(parallel.ListBytes("", n.stat.NumChildren)); err != nil {
+				return nil, nil, err
+			}
 			_, _, events, err := sh.client.ChildrenW(ctx, n.path)
+			return events, nil, err
+		},
+		Visit: func(n *node, events <-chan client.Event, err error) error {
 			if err != nil && !errors.Is(err, client.ErrNoNode) {
 				return err
 			}
 			sh.printEvents(events)
-		}
-		return found.add(n.path, n.path)
-	})
+			return found.add(n.path, n.path)
+		},
+	}.Run(nodes...)
 	return found.result(), err
 }
 
@@ -113,51 +129,28 @@ func unreadableValue(path string) any {
 // listValues prints the children of a node, or everything below it, with their data.
 func listValues(ctx context.Context, sh *shell, in *input) (result, error) {
 	root := in.args[0]
-	paths := []string{}
-	reported := map[string]bool{} // the nodes already reported as unreadable
-	var err error
-	if in.bool("recursive") {
-		err = sh.walk(ctx, root, func(n *node) error {
-			paths = append(paths, n.path)
-			if n.denied {
-				reported[n.path] = true
-			}
+	recursive := in.bool("recursive")
+	s := scope{withData: func(path string) bool { return recursive || path != root }}
+	if !recursive {
+		s.levels = 2
+		// Like a plain ls, fail if the list itself is refused.
+		if _, err := sh.client.ListPage(ctx, root, client.PageOptions{Limit: 1}); err != nil {
+			return result{}, err
+		}
+	}
+	found := sh.newLines()
+	err := sh.walk(ctx, root, s, func(n *node) error {
+		switch {
+		case n.depth == 0 && !recursive:
 			return nil
-		})
-	} else {
-		var names []string
-		names, _, err = sh.client.ListAll(ctx, root)
-		for _, name := range names {
-			paths = append(paths, childPath(root, name))
+		case n.denied:
+			return found.add(n.path+" (permission denied)", unreadableValue(n.path))
+		case sh.format == console.Text:
+			return found.add(n.path+dataSuffix(n.data), nil)
 		}
-	}
-	if err != nil {
-		return result{}, err
-	}
-	var text strings.Builder
-	values := []any{}
-	for batch := range slices.Chunk(paths, parallelMax) {
-		data, errs := make([][]byte, len(batch)), make([]error, len(batch))
-		parallel.For(len(batch), parallelMax, func(i int) { data[i], _, errs[i] = sh.client.Get(ctx, batch[i]) })
-		for i, path := range batch {
-			switch {
-			case errors.Is(errs[i], client.ErrNoNode): // it was deleted in the meantime
-			case errors.Is(errs[i], client.ErrNoAuth):
-				if !reported[path] {
-					sh.skipUnreadable(path)
-				}
-				text.WriteString(path + " (permission denied)\n")
-				values = append(values, unreadableValue(path))
-			case errs[i] != nil:
-				return result{}, errs[i]
-			case sh.format == console.Text:
-				text.WriteString(path + dataSuffix(data[i]) + "\n")
-			default:
-				values = append(values, nodeWithValue{path, dataValue(data[i])})
-			}
-		}
-	}
-	return result{text.String(), values}, nil
+		return found.add("", nodeWithValue{n.path, dataValue(n.data)})
+	})
+	return found.result(), err
 }
 
 func onePerLine(words []string) string {

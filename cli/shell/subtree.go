@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -13,8 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/zabkeeper/zabkeeper/cli/console"
-	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 func treeCommand() *command {
@@ -27,16 +24,17 @@ func treeCommand() *command {
 func runTree(ctx context.Context, sh *shell, in *input) (result, error) {
 	found := sh.newLines()
 	var prefixes []string // the lines to the left of a node, by depth
-	err := sh.walk(ctx, in.args[0], func(n *node) error {
+	var s scope
+	if depth := in.int("depth"); depth > 0 {
+		s.levels = depth + 1
+	}
+	err := sh.walk(ctx, in.args[0], s, func(n *node) error {
 		name, branch, trunk := path.Base(n.path), "├── ", "│   "
 		if n.last {
 			branch, trunk = "└── ", "    "
 		}
 		if n.depth == 0 {
 			name, branch, trunk = n.path, "", ""
-		}
-		if depth := in.int("depth"); depth > 0 && n.depth == depth {
-			n.children = nil
 		}
 		if sh.format != console.Text && n.noStat {
 			return found.add("", unreadableValue(n.path))
@@ -69,48 +67,22 @@ func runFind(ctx context.Context, sh *shell, in *input) (result, error) {
 	if _, err := path.Match(pattern, ""); err != nil {
 		return result{}, &usageError{fmt.Sprintf("pattern %q: a ] is missing", pattern)}
 	}
-	found, text := sh.newLines(), in.string("data")
-	var paths []string // the paths whose data must still be read
-	err := sh.walk(ctx, in.args[0], func(n *node) error {
-		matches, _ := path.Match(pattern, path.Base(n.path))
-		switch {
-		case !matches && hasPattern:
-			return nil
-		case text == "":
-			return found.add(n.path, n.path)
-		}
-		if paths = append(paths, n.path); len(paths) < parallelMax {
-			return nil
-		}
-		err := sh.addWithData(ctx, found, paths, text)
-		paths = paths[:0]
-		return err
-	})
-	if err == nil {
-		err = sh.addWithData(ctx, found, paths, text)
+	nameMatches := func(znode string) bool {
+		matches, _ := path.Match(pattern, path.Base(znode))
+		return matches || !hasPattern
 	}
+	found, text := sh.newLines(), []byte(in.string("data"))
+	var s scope
+	if len(text) > 0 {
+		s.withData = nameMatches
+	}
+	err := sh.walk(ctx, in.args[0], s, func(n *node) error {
+		if !nameMatches(n.path) || !bytes.Contains(n.data, text) {
+			return nil
+		}
+		return found.add(n.path, n.path)
+	})
 	return found.result(), err
-}
-
-// addWithData adds to the result those paths whose data contains the given text.
-func (sh *shell) addWithData(ctx context.Context, found *lineResult, paths []string, text string) error {
-	matches := make([]bool, len(paths))
-	err := parallel.UntilError(len(paths), parallelMax, func(i int) error {
-		data, _, err := sh.client.Get(ctx, paths[i])
-		matches[i] = bytes.Contains(data, []byte(text))
-		// Silently skip a node that is unreadable or has been deleted. sh.walk has already reported the unreadable
-		// ones.
-		if errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrNoNode) {
-			return nil
-		}
-		return err
-	})
-	for i, path := range paths {
-		if matches[i] && err == nil {
-			err = found.add(path, path)
-		}
-	}
-	return err
 }
 
 func sizeCommand() *command {
@@ -130,7 +102,7 @@ type subtreeSize struct {
 func runSize(ctx context.Context, sh *shell, in *input) (result, error) {
 	total := subtreeSize{Path: in.args[0]}
 	sizes := []subtreeSize{}
-	err := sh.walk(ctx, in.args[0], func(n *node) error {
+	err := sh.walk(ctx, in.args[0], scope{}, func(n *node) error {
 		if n.depth == 1 {
 			sizes = append(sizes, subtreeSize{Path: n.path})
 		}

@@ -15,6 +15,17 @@ type value struct {
 	err  error
 }
 
+func (sh *shell) readValue(ctx context.Context, path string) (v value) {
+	v.err = sh.retryForever(ctx, func() (err error) {
+		v.data, v.stat, err = sh.client.Get(ctx, path)
+		return err
+	})
+	return v
+}
+
+// parallelMax is how many values a watcher reads at a time.
+const parallelMax = 64
+
 // readAhead reads the nodes that a watcher will ask for, parallelMax at a time. Without reading ahead, each change
 // would cost a round trip, and a distant watcher would fall behind.
 type readAhead struct {
@@ -72,13 +83,7 @@ func (r *readAhead) read(ctx context.Context) {
 		}
 	}
 	values := make([]value, len(paths))
-	parallel.For(len(paths), parallelMax, func(i int) {
-		v := &values[i]
-		v.err = r.sh.retryForever(ctx, func() (err error) {
-			v.data, v.stat, err = r.sh.client.Get(ctx, paths[i])
-			return err
-		})
-	})
+	parallel.For(len(paths), parallelMax, func(i int) { values[i] = r.sh.readValue(ctx, paths[i]) })
 	for i, path := range paths {
 		r.values[path] = values[i]
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 // resync reads all nodes and shows how they differ from what has been shown. A node that the client
@@ -23,7 +24,6 @@ func (w *watcher) resync(ctx context.Context) error {
 	}
 	exist := make(map[string]bool, len(found))
 	var changed []*node
-	values := &readAhead{sh: w.sh}
 	for _, n := range found {
 		exist[n.path] = true
 		previous, known := w.nodes[n.path]
@@ -31,7 +31,6 @@ func (w *watcher) resync(ctx context.Context) error {
 		unchanged := known && previous.mzxid == n.stat.Mzxid && previous.czxid == n.stat.Czxid
 		if !unchanged && !n.denied {
 			changed = append(changed, n)
-			values.planned = append(values.planned, n.path)
 		}
 	}
 	var gone []string
@@ -47,12 +46,15 @@ func (w *watcher) resync(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, n := range changed {
-		if err := w.compare(n, values.next(ctx, n.path)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return parallel.Walk[*node, value]{
+		Read: func(n *node, budget *parallel.Budget) (value, []*node, error) {
+			if err := budget.Reserve(int(n.stat.DataLength)); err != nil {
+				return value{}, nil, err
+			}
+			return w.sh.readValue(ctx, n.path), nil, nil
+		},
+		Visit: func(n *node, now value, _ error) error { return w.compare(n, now) },
+	}.Run(changed...)
 }
 
 // list returns the watched nodes, and notes which of them the client may not read.
@@ -64,13 +66,10 @@ func (w *watcher) list(ctx context.Context) (found []*node, _ error) {
 		if n.denied {
 			w.denied[n.path] = true
 		}
-		if !w.recursive {
-			n.children = nil
-		}
 		return nil
 	}
 	walk := func(root string) error {
-		if err := w.sh.walk(ctx, root, visit); !errors.Is(err, client.ErrNoNode) {
+		if err := w.sh.walk(ctx, root, scopeOf(w.recursive), visit); !errors.Is(err, client.ErrNoNode) {
 			return err
 		}
 		return nil

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -121,7 +122,7 @@ func (cache *Cache) follow(ctx context.Context, events <-chan client.Event, chan
 				}
 			}
 		}
-		if _, err := cache.refresh(ctx, paths, false, changed); err != nil {
+		if err := cache.refresh(ctx, paths, changed); err != nil {
 			return err
 		}
 	}
@@ -129,17 +130,31 @@ func (cache *Cache) follow(ctx context.Context, events <-chan client.Event, chan
 
 // reload reads the whole subtree, level by level, and drops the znodes that are no longer in it.
 func (cache *Cache) reload(ctx context.Context, changed func(Change)) error {
+	var extensions client.Extensions
+	err := retryWhileUnknown(func() (err error) {
+		extensions, err = cache.c.Extensions(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	list := client.PageOptions{Stats: extensions.Has(client.ExtListPage)} // otherwise each stat takes a request
 	found := map[string]bool{}
-	for todo := []string{cache.path}; len(todo) > 0; {
-		batch := todo[:min(len(todo), readBatch)]
-		childPaths, err := cache.refresh(ctx, batch, true, changed)
-		if err != nil {
-			return err
-		}
-		for _, path := range batch {
-			found[path] = true
-		}
-		todo = append(todo[len(batch):], childPaths...)
+	err = parallel.Walk[cacheEntry, Node]{
+		Read: func(e cacheEntry, budget *parallel.Budget) (n Node, children []cacheEntry, err error) {
+			err = retryWhileUnknown(func() (err error) {
+				n, children, err = cache.load(ctx, e, list, budget)
+				return err
+			})
+			return n, children, err
+		},
+		Visit: func(e cacheEntry, n Node, err error) error {
+			found[e.path] = true
+			return cache.store(n, err, changed)
+		},
+	}.Run(cacheEntry{path: cache.path})
+	if err != nil {
+		return err
 	}
 	for _, path := range slices.Backward(slices.Sorted(maps.Keys(cache.nodes))) { // children before their parents
 		if !found[path] {
@@ -149,32 +164,73 @@ func (cache *Cache) reload(ctx context.Context, changed func(Change)) error {
 	return nil
 }
 
+// cacheEntry is a znode that a reload has found.
+type cacheEntry struct {
+	path  string
+	bytes int // of its data and its list of children; 0 if that is unknown
+}
+
+func newCacheEntry(path string, stat *client.Stat) cacheEntry {
+	return cacheEntry{path, len(path) + int(stat.DataLength) + parallel.ListBytes(path, stat.NumChildren)}
+}
+
+// load reads a znode and lists its children, if both fit into the budget.
+func (cache *Cache) load(
+	ctx context.Context, e cacheEntry, list client.PageOptions, budget *parallel.Budget,
+) (n Node, children []cacheEntry, err error) {
+	n.Path = e.path
+	if e.bytes == 0 {
+		stat, _, err := cache.c.Exists(ctx, e.path)
+		if err != nil {
+			return n, nil, err
+		}
+		e = newCacheEntry(e.path, &stat)
+	}
+	if err := budget.Reserve(e.bytes); err != nil {
+		return n, nil, err
+	}
+	n.Data, n.Stat, err = cache.c.Get(ctx, e.path)
+	if err != nil || n.Stat.NumChildren == 0 {
+		return n, nil, err
+	}
+	for listed, err := range cache.c.AllChildren(ctx, e.path, list) {
+		switch {
+		case err != nil:
+			return n, nil, err
+		case listed.HasStat:
+			children = append(children, newCacheEntry(child(e.path, listed.Name), &listed.Stat))
+		default:
+			children = append(children, cacheEntry{path: child(e.path, listed.Name)})
+		}
+	}
+	return n, children, nil
+}
+
 // refresh reads the znodes at paths concurrently, and updates the cache in the order of paths. The paths must be
-// distinct. With listChildren, it returns the paths of their children.
-func (cache *Cache) refresh(ctx context.Context, paths []string, listChildren bool, changed func(Change)) (childPaths []string, err error) {
-	nodes, names, errs := make([]Node, len(paths)), make([][]string, len(paths)), make([]error, len(paths))
-	var all sync.WaitGroup
-	for i, path := range paths {
-		all.Go(func() {
-			n := &nodes[i]
-			n.Path = path
-			n.Data, n.Stat, errs[i] = read(ctx, cache.c, path)
-			if errs[i] == nil && listChildren && n.Stat.NumChildren > 0 {
-				names[i], errs[i] = children(ctx, cache.c, path)
-			}
-		})
-	}
-	all.Wait()
-	for i, err := range errs {
-		if err != nil && !errors.Is(err, client.ErrNoNode) && (!errors.Is(err, client.ErrNoAuth) || paths[i] == cache.path) {
-			return nil, err
-		}
-		cache.update(nodes[i], err == nil, changed)
-		for _, name := range names[i] {
-			childPaths = append(childPaths, child(paths[i], name))
+// distinct.
+func (cache *Cache) refresh(ctx context.Context, paths []string, changed func(Change)) error {
+	nodes, errs := make([]Node, len(paths)), make([]error, len(paths))
+	parallel.For(len(paths), readBatch, func(i int) {
+		n := &nodes[i]
+		n.Path = paths[i]
+		n.Data, n.Stat, errs[i] = read(ctx, cache.c, n.Path)
+	})
+	for i, n := range nodes {
+		if err := cache.store(n, errs[i], changed); err != nil {
+			return err
 		}
 	}
-	return childPaths, nil
+	return nil
+}
+
+// store updates the cache with the result of a read, or returns the read's error if Run must fail.
+func (cache *Cache) store(n Node, err error, changed func(Change)) error {
+	isMissing := errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNoAuth) && n.Path != cache.path
+	if err != nil && !isMissing {
+		return err
+	}
+	cache.update(n, !isMissing, changed)
+	return nil
 }
 
 // update stores what a read has found, and reports the difference. Only Run's goroutine changes the maps.

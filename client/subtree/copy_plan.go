@@ -35,41 +35,39 @@ type copiedNode struct {
 // planCopy reads the znodes. It calls the function 'denied' for those that the client may not read, and leaves them out
 // if that returns nil.
 func planCopy(ctx context.Context, zk *client.Client, paths []string, to string, denied func(path string) error) (*copyPlan, error) {
-	nodes, errs := make([]copiedNode, len(paths)), make([]error, len(paths))
-	err := parallel.UntilError(len(paths), concurrencyMax, func(i int) error {
-		reader := Reader{Client: zk, Kinds: true, Ephemerals: i == 0}
-		nodes[i].Znode, errs[i] = reader.Read(ctx, paths[i])
-		if i > 0 && (errors.Is(errs[i], client.ErrNoNode) || errors.Is(errs[i], client.ErrNoAuth)) {
-			return nil
-		}
-		return errs[i]
-	})
-	if err != nil {
-		return nil, err
-	}
 	p := &copyPlan{}
 	var hidden hiddenDigests
 	var ancestors []*copiedNode
-	for i, from := range paths {
-		n := &nodes[i]
-		n.from, n.to = from, to+strings.TrimPrefix(from, paths[0])
+	read := func(from string, budget *parallel.Budget) (Znode, []string, error) {
+		z, err := Reader{Client: zk, Kinds: true, Ephemerals: from == paths[0]}.ReadWithin(ctx, from, budget.Reserve)
+		return z, nil, err
+	}
+	visit := func(from string, z Znode, err error) error {
+		isTop := from == paths[0]
+		isOutOfReach := errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNoAuth)
+		if err != nil && (isTop || !isOutOfReach) {
+			return err
+		}
 		for len(ancestors) > 0 && !within(from, ancestors[len(ancestors)-1].from) {
 			ancestors = ancestors[:len(ancestors)-1]
 		}
 		switch {
-		case i > 0 && ancestors[len(ancestors)-1].from != path.Dir(from): // its parent was left out
-		case errors.Is(errs[i], client.ErrNoNode):
-		case errs[i] != nil:
-			if err := denied(from); err != nil {
-				return nil, err
-			}
-		case i > 0 && n.Mode == client.ModeEphemeral:
+		case !isTop && ancestors[len(ancestors)-1].from != path.Dir(from): // its parent was left out
+		case errors.Is(err, client.ErrNoNode):
+		case err != nil:
+			return denied(from)
+		case !isTop && z.Mode == client.ModeEphemeral:
 			p.ephemerals.Add(from)
 		default:
+			n := &copiedNode{Znode: z, from: from, to: to + strings.TrimPrefix(from, paths[0])}
 			hidden.record(from, n.ACL)
 			p.add(n, ancestors)
 			ancestors = append(ancestors, n)
 		}
+		return nil
+	}
+	if err := (parallel.Walk[string, Znode]{Read: read, Visit: visit}).Run(paths...); err != nil {
+		return nil, err
 	}
 	if hidden.paths.Len() > 0 {
 		return nil, fmt.Errorf("%s, so a copy would lock their users out; nothing was changed; %s", hidden.problem(), hidden.advice())

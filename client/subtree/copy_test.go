@@ -58,6 +58,10 @@ func (c observedConn) Read(p []byte) (int, error) {
 func TestCopyReadsAReplacedZnodeAgain(t *testing.T) {
 	f := start(t)
 	f.create("/app/current", "old value", client.ModePersistent)
+	const oldAddress = "192.0.2.1" // marks the first reply about the znode
+	oldACL := append(client.OpenACL(), client.ACL{Perms: client.PermRead, ID: client.ID{Scheme: "ip", ID: oldAddress}})
+	_, err := f.zk.SetACL(t.Context(), "/app/current", oldACL, client.AnyVersion)
+	require.NoError(t, err)
 	replace := sync.OnceFunc(func() {
 		o := client.CreateOptions{Mode: client.ModeContainer, ACL: client.ReadACL()}
 		_, err := f.zk.Multi(t.Context(), new(client.Ops).Delete("/app/current", 0).Create("/app/current", []byte("new"), o))
@@ -66,7 +70,7 @@ func TestCopyReadsAReplacedZnodeAgain(t *testing.T) {
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := client.DefaultDialer(ctx, network, address)
 		return observedConn{conn, func(answer []byte) {
-			if bytes.Contains(answer, []byte("old value")) {
+			if bytes.Contains(answer, []byte(oldAddress)) {
 				replace()
 			}
 		}}, err

@@ -74,16 +74,22 @@ type exported struct {
 // export is the walk of a subtree that exports, comparisons with a file, and pruning share.
 func export(ctx context.Context, zk *client.Client, root string, denied func(path string), fn func(*exported) error) error {
 	protectedParents := map[string]bool{}
-	read := func(path string) (*exported, error) { return readExported(ctx, zk, root, path) }
-	return parallel.Levels([]string{"/"}, concurrencyMax, read, func(path string, n *exported, err error) ([]string, error) {
+	read := func(path string, budget *parallel.Budget) (*exported, []string, error) {
+		n, err := readExported(ctx, zk, root, path, budget)
+		if err != nil {
+			return nil, nil, err
+		}
+		return n, n.children, nil
+	}
+	visit := func(path string, n *exported, err error) error {
 		switch {
 		case errors.Is(err, client.ErrNoAuth) && path != "/":
 			denied(path)
-			return nil, nil
+			return nil
 		case errors.Is(err, client.ErrNoNode) && path != "/": // it was deleted before or while it was read
-			return nil, nil
+			return nil
 		case err != nil:
-			return nil, err
+			return err
 		}
 		if !isOpen(n.acl) && len(n.children) > 0 {
 			protectedParents[path] = true
@@ -91,13 +97,14 @@ func export(ctx context.Context, zk *client.Client, root string, denied func(pat
 		if !isOpen(n.acl) || protectedParents[parentOf(path)] {
 			n.ACL = formatACL(n.acl)
 		}
-		return n.children, fn(n)
-	})
+		return fn(n)
+	}
+	return parallel.Walk[string, *exported]{Read: read, Visit: visit}.Run("/")
 }
 
-func readExported(ctx context.Context, zk *client.Client, root, path string) (*exported, error) {
+func readExported(ctx context.Context, zk *client.Client, root, path string, budget *parallel.Budget) (*exported, error) {
 	full := join(root, path)
-	z, err := Reader{Client: zk}.Read(ctx, full)
+	z, err := Reader{Client: zk}.ReadWithin(ctx, full, budget.Reserve)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
@@ -51,7 +52,13 @@ var errReplaced = errors.New("other clients replace it faster than it can be rea
 // Read returns a znode. If the znode is replaced by another one in the meantime, Read starts over, so that it never
 // combines the data of one with the ACL of the other. After an error, the result has what was read before the error.
 func (r Reader) Read(ctx context.Context, path string) (Znode, error) {
-	z, err := r.readInSteps(ctx, path)
+	return r.ReadWithin(ctx, path, func(int) error { return nil })
+}
+
+// ReadWithin is Read for callers that limit their memory. Before it fetches the data, it tells the function 'reserve'
+// how many bytes the znode and the paths of its children take. If that function returns an error, so does ReadWithin.
+func (r Reader) ReadWithin(ctx context.Context, path string, reserve func(bytes int) error) (Znode, error) {
+	z, err := r.readInSteps(ctx, path, reserve)
 	for attempt := 1; errors.Is(err, errReplaced); attempt++ {
 		if attempt == attemptsMax {
 			return z, fmt.Errorf("%s: %w; stop them, and try again", path, err)
@@ -61,27 +68,50 @@ func (r Reader) Read(ctx context.Context, path string) (Znode, error) {
 	return z, err
 }
 
-// readInSteps sends only the requests that the znode needs.
-func (r Reader) readInSteps(ctx context.Context, path string) (z Znode, err error) {
-	if z.Data, z.Stat, err = r.Client.Get(ctx, path); err != nil {
+// readInSteps sends only the requests that the znode needs. It asks for the ACL first, because that reply has the length
+// of the data.
+func (r Reader) readInSteps(ctx context.Context, path string, reserve func(bytes int) error) (z Znode, err error) {
+	acl, aclStat, err := readACL(ctx, r.Client, path)
+	if err != nil {
 		return z, err
 	}
-	z.Mode = modeOf(&z.Stat)
-	z.KindUnknown = z.Mode == client.ModePersistent
-	if z.Mode == client.ModeEphemeral && !r.Ephemerals {
-		return z, nil
+	if err := reserve(int(aclStat.DataLength) + aclBytes(acl) + parallel.ListBytes(path, aclStat.NumChildren)); err != nil {
+		return z, err
 	}
-	if z.KindUnknown && r.Kinds {
+	z.KindUnknown = true
+	if r.Kinds && modeOf(&aclStat) == client.ModePersistent {
 		if err := r.readKind(ctx, path, &z); err != nil {
 			return z, err
 		}
 	}
-	acl, now, err := readACL(ctx, r.Client, path)
-	if err == nil && now.Czxid != z.Stat.Czxid {
-		err = errReplaced
+	if z.Data, z.Stat, err = r.Client.Get(ctx, path); err != nil {
+		return z, err
+	}
+	if mode := modeOf(&z.Stat); mode != client.ModePersistent {
+		z.Mode, z.TTL, z.KindUnknown = mode, 0, false
+	}
+	if z.Mode == client.ModeEphemeral && !r.Ephemerals {
+		return z, nil
 	}
 	z.ACL = acl
+	// If the ACL has changed, the data may be a secret that only the new one protects.
+	now := aclStat
+	if z.Stat.Aversion != aclStat.Aversion {
+		z.ACL, now, err = readACL(ctx, r.Client, path)
+	}
+	if err == nil && (z.Stat.Czxid != aclStat.Czxid || z.Stat.Czxid != now.Czxid) {
+		err = errReplaced
+	}
 	return z, err
+}
+
+// aclBytes estimates the memory of an ACL.
+func aclBytes(acl []client.ACL) (bytes int) {
+	const entryBytes = 48 // without the texts
+	for _, entry := range acl {
+		bytes += entryBytes + len(entry.ID.Scheme) + len(entry.ID.ID)
+	}
+	return bytes
 }
 
 // readAtOnce sends all requests together, because a znode may live for less than a round trip.

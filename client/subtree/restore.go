@@ -95,7 +95,14 @@ func (s *Saved) Restore(ctx context.Context, zk *client.Client, dryRun bool, onA
 	if err != nil {
 		return err
 	}
-	r := restoration{zk: zk, dryRun: dryRun, onAction: onAction, createdEarly: map[*saved]bool{}, recreated: map[*saved]bool{}}
+	r := restoration{
+		zk:           zk,
+		dryRun:       dryRun,
+		onAction:     onAction,
+		unsettled:    map[*saved]bool{},
+		createdEarly: map[*saved]bool{},
+		recreated:    map[*saved]bool{},
+	}
 	for _, step := range []func(context.Context, []*nodeDiff) error{r.removeChangedKinds, r.removeExtra, r.shrink, r.rebuild, r.raiseRecreated} {
 		if err := step(ctx, all); err != nil {
 			return err

@@ -67,7 +67,7 @@ func (r *restoration) remove(ctx context.Context, nodes []*nodeDiff) error {
 			inUse[path.Dir(d.path)] = true
 			r.onAction(Kept, d.path)
 		default:
-			if err := r.add(ctx, write{Deleted, d.saved}); err != nil {
+			if err := r.add(ctx, write{Action: Deleted, saved: d.saved}); err != nil {
 				return err
 			}
 		}
@@ -82,7 +82,7 @@ func (r *restoration) shrink(ctx context.Context, all []*nodeDiff) error {
 			continue
 		}
 		d.dataDiffers = false
-		if err := r.add(ctx, write{DataSet, d.saved}); err != nil {
+		if err := r.add(ctx, write{Action: DataSet, saved: d.saved}); err != nil {
 			return err
 		}
 	}
@@ -115,17 +115,17 @@ func (r *restoration) restoreNode(ctx context.Context, d *nodeDiff) error {
 	case r.createdEarly[d.saved]:
 		return nil
 	case d.missing:
-		return r.add(ctx, write{Created, d.saved})
+		return r.add(ctx, write{Action: Created, saved: d.saved})
 	case d.isAncestor:
 		return nil
 	}
 	if d.dataDiffers {
-		if err := r.add(ctx, write{DataSet, d.saved}); err != nil {
+		if err := r.add(ctx, write{Action: DataSet, saved: d.saved}); err != nil {
 			return err
 		}
 	}
 	if d.aclDiffers {
-		return r.setACL(ctx, d.saved)
+		return r.add(ctx, write{Action: ACLSet, saved: d.saved})
 	}
 	return nil
 }
@@ -143,14 +143,11 @@ func (r *restoration) restoreCounter(ctx context.Context, d *nodeDiff) error {
 	if d.create.Mode != client.ModePersistent && first >= 0 { // create one child first: servers delete an empty container or TTL node
 		r.createdEarly[d.childDiffs[first].saved] = true
 		plan.before++
-		if err := r.add(ctx, write{Created, d.childDiffs[first].saved}); err != nil {
+		if err := r.add(ctx, write{Action: Created, saved: d.childDiffs[first].saved}); err != nil {
 			return err
 		}
 	}
-	if err := r.flush(ctx); err != nil {
-		return err
-	}
-	return raiseCounter(ctx, r.zk, d.path, plan.before)
+	return r.add(ctx, write{Action: counterRaised, saved: d.saved, raiseTo: plan.before})
 }
 
 // raiseRecreated raises the counters of the nodes that were deleted during the restore, and created again.
@@ -160,9 +157,9 @@ func (r *restoration) raiseRecreated(ctx context.Context, all []*nodeDiff) error
 			continue
 		}
 		d.stat = client.Stat{}
-		if err := raiseCounter(ctx, r.zk, d.path, d.planCounter().after); err != nil {
+		if err := r.add(ctx, write{Action: counterRaised, saved: d.saved, raiseTo: d.planCounter().after}); err != nil {
 			return err
 		}
 	}
-	return nil
+	return r.flush(ctx)
 }

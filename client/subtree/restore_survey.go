@@ -27,33 +27,41 @@ type nodeDiff struct {
 
 // diffTree compares the saved nodes with the tree. It returns a nodeDiff for each, parents first.
 func diffTree(ctx context.Context, zk *client.Client, top *saved) ([]*nodeDiff, error) {
-	all := []*nodeDiff{{saved: top}}
-	for done := 0; done < len(all); {
-		batch := all[done:min(done+batchNodesMax, len(all))]
-		err := forEachWithRetry(batch, func(d *nodeDiff) error {
-			if err := d.compareNode(ctx, zk); err != nil {
-				return err
-			}
-			return d.compareKind(ctx, zk)
-		})
-		if err != nil {
+	return survey(ctx, zk, []*nodeDiff{{saved: top}}, func(d *nodeDiff) ([]*nodeDiff, error) {
+		if err := retryOnConnectionLoss(func() error { return d.compareKind(ctx, zk) }); err != nil {
 			return nil, err
 		}
-		for _, d := range batch {
-			d.addChildDiffs()
-			all = append(all, d.childDiffs...)
-		}
-		done += len(batch)
-	}
-	return all, nil
+		d.addChildDiffs()
+		return d.childDiffs, nil
+	})
+}
+
+// survey compares the roots with the tree, and then the nodes that the function 'below' returns for each. It returns
+// all of them, parents first.
+func survey(ctx context.Context, zk *client.Client, roots []*nodeDiff, below func(*nodeDiff) ([]*nodeDiff, error)) ([]*nodeDiff, error) {
+	var all []*nodeDiff
+	err := parallel.Walk[*nodeDiff, struct{}]{
+		Read: func(d *nodeDiff, budget *parallel.Budget) (_ struct{}, children []*nodeDiff, err error) {
+			err = retryOnConnectionLoss(func() error { return d.compareNode(ctx, zk, budget) })
+			if err == nil {
+				children, err = below(d)
+			}
+			return struct{}{}, children, err
+		},
+		Visit: func(d *nodeDiff, _ struct{}, err error) error {
+			all = append(all, d)
+			return err
+		},
+	}.Run(roots...)
+	return all, err
 }
 
 // compareNode reads the current node, and compares its data and ACL with the saved ones.
-func (d *nodeDiff) compareNode(ctx context.Context, zk *client.Client) error {
+func (d *nodeDiff) compareNode(ctx context.Context, zk *client.Client, budget *parallel.Budget) error {
 	if d.missing {
 		return nil
 	}
-	z, err := Reader{Client: zk, Ephemerals: true}.Read(ctx, d.path)
+	z, err := Reader{Client: zk, Ephemerals: true}.ReadWithin(ctx, d.path, budget.Reserve)
 	if err == nil && !d.isAncestor && z.Stat.NumChildren > 0 {
 		d.childNames, _, err = zk.ListAll(ctx, d.path)
 		slices.Sort(d.childNames)
@@ -129,16 +137,13 @@ func (d *nodeDiff) unsavedChildren() (paths []string) {
 
 // listSubtrees returns these nodes of the tree and all below them, parents first.
 func listSubtrees(ctx context.Context, zk *client.Client, paths []string) ([]*nodeDiff, error) {
-	var all []*nodeDiff
-	read := func(path string) (*nodeDiff, error) {
-		d := &nodeDiff{saved: &saved{path: path}}
-		return d, retryOnConnectionLoss(func() error { return d.compareNode(ctx, zk) })
+	unsaved := func(paths []string) (nodes []*nodeDiff) {
+		for _, p := range paths {
+			nodes = append(nodes, &nodeDiff{saved: &saved{path: p}})
+		}
+		return nodes
 	}
-	err := parallel.Levels(paths, concurrencyMax, read, func(_ string, d *nodeDiff, err error) ([]string, error) {
-		all = append(all, d)
-		return d.unsavedChildren(), err
-	})
-	return all, err
+	return survey(ctx, zk, unsaved(paths), func(d *nodeDiff) ([]*nodeDiff, error) { return unsaved(d.unsavedChildren()), nil })
 }
 
 // optionalRaiseMax limits how far a counter is raised beyond what the names of the saved children require. A lock's counter

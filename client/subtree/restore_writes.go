@@ -3,8 +3,10 @@ package subtree
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 // restoration makes the changes of Restore in order, with many changes in each transaction.
@@ -15,87 +17,116 @@ type restoration struct {
 
 	pending      []write
 	pendingBytes int
+	// The ACL or the counter of these nodes is pending, so their children cannot be created yet.
+	unsettled map[*saved]bool
 
 	createdEarly map[*saved]bool // nodes created out of order, to keep their parents from being deleted
 	recreated    map[*saved]bool // nodes that were deleted during the restore, usually by the servers, and created again
 	reapableErr  error           // reports the first node that the servers will delete, because it keeps the wrong kind
 }
 
-// write creates, sets or deletes a node.
+// counterRaised is the action of a write that raises a sequence counter. It is not reported.
+const counterRaised Action = "raise"
+
+// write is one change of a node.
 type write struct {
 	Action
 	*saved
+	raiseTo int64 // for counterRaised
 }
 
-func (r *restoration) setACL(ctx context.Context, s *saved) error {
-	err := r.flush(ctx)
-	if err == nil && !r.dryRun {
-		err = retryOnConnectionLoss(func() error {
-			_, err := r.zk.SetACL(ctx, s.path, s.create.ACL, client.AnyVersion)
-			return err
-		})
+// isSeparate reports whether the write cannot be part of a batch's transaction.
+func (w write) isSeparate() bool { return w.Action == ACLSet || w.Action == counterRaised }
+
+func (r *restoration) report(w write) {
+	if w.Action != counterRaised {
+		r.onAction(w.Action, w.path)
 	}
-	if errors.Is(err, client.ErrNoNode) {
-		r.recreated[s] = true
-		return r.add(ctx, write{Created, s})
-	}
-	if err == nil {
-		r.onAction(ACLSet, s.path)
-	}
-	return err
 }
 
 func (r *restoration) add(ctx context.Context, w write) error {
 	if r.dryRun {
-		r.onAction(w.Action, w.path)
+		r.report(w)
 		return nil
 	}
-	size := len(w.path) + len(w.data)
+	size := len(w.path)
+	if !w.isSeparate() {
+		size += len(w.data)
+	}
 	for _, a := range w.create.ACL {
 		size += len(a.String())
 	}
-	if len(r.pending) == batchNodesMax || r.pendingBytes+size > batchBytesMax {
+	mustWait := w.Action == Created && r.unsettled[w.parent]
+	if mustWait || len(r.pending) == batchNodesMax || r.pendingBytes+size > batchBytesMax {
 		if err := r.flush(ctx); err != nil {
 			return err
 		}
 	}
 	r.pending, r.pendingBytes = append(r.pending, w), r.pendingBytes+size
+	if w.isSeparate() {
+		r.unsettled[w.saved] = true
+	}
 	return nil
 }
 
-// flush sends the pending writes in one transaction. If other clients have changed the nodes in the meantime, it sends them
-// one by one.
+// flush sends the pending writes: one transaction, then all ACLs together, and then all counters, which may need those
+// ACLs. If other clients have changed the nodes in the meantime, it sends the affected writes one by one.
 func (r *restoration) flush(ctx context.Context) error {
 	writes := r.pending
 	r.pending = nil
 	r.pendingBytes = 0
-	if len(writes) == 0 {
-		return nil
-	}
-	batchSucceeded := r.send(ctx, writes...) == nil
-	for _, w := range writes {
-		if !batchSucceeded {
-			var err error
-			if w.Action, err = r.upsert(ctx, w); err != nil {
-				return err
-			}
+	clear(r.unsettled)
+	isDone := make([]bool, len(writes))
+	if batch := slices.DeleteFunc(slices.Clone(writes), write.isSeparate); len(batch) == 0 || r.send(ctx, batch...) == nil {
+		for i, w := range writes {
+			isDone[i] = !w.isSeparate()
 		}
-		r.onAction(w.Action, w.path)
+		sendAll := func(action Action, limit int) {
+			parallel.For(len(writes), limit, func(i int) {
+				if writes[i].Action == action {
+					isDone[i] = r.sendOne(ctx, writes[i]) == nil
+				}
+			})
+		}
+		sendAll(ACLSet, batchNodesMax)
+		sendAll(counterRaised, concurrencyMax)
 	}
-	return nil
+	var err error
+	for i, w := range writes {
+		if !isDone[i] && err == nil {
+			w.Action, err = r.upsert(ctx, w)
+			isDone[i] = err == nil
+		}
+		if isDone[i] {
+			r.report(w)
+		}
+	}
+	return err
+}
+
+func (r *restoration) sendOne(ctx context.Context, w write) error {
+	switch w.Action {
+	case ACLSet:
+		_, err := r.zk.SetACL(ctx, w.path, w.create.ACL, client.AnyVersion)
+		return err
+	case counterRaised:
+		return raiseCounter(ctx, r.zk, w.path, w.raiseTo)
+	default:
+		return r.send(ctx, w)
+	}
 }
 
 // upsert carries out a write whether or not its node exists now, and returns what it did.
 func (r *restoration) upsert(ctx context.Context, w write) (Action, error) {
-	err := retryOnConnectionLoss(func() error { return r.send(ctx, w) })
+	err := retryOnConnectionLoss(func() error { return r.sendOne(ctx, w) })
 	switch {
 	case w.Action == Deleted && errors.Is(err, client.ErrNoNode):
 		return Deleted, nil
 	case w.Action == Deleted && errors.Is(err, client.ErrNotEmpty):
 		return Kept, nil
-	case w.Action == DataSet && errors.Is(err, client.ErrNoNode):
+	case (w.Action == DataSet || w.Action == ACLSet) && errors.Is(err, client.ErrNoNode):
 		r.recreated[w.saved] = true
-		return r.upsert(ctx, write{Created, w.saved})
+		return r.upsert(ctx, write{Action: Created, saved: w.saved})
 	case w.Action == Created && errors.Is(err, client.ErrNoNode):
 		return Created, r.createWithParents(ctx, w.saved)
 	// Either another client has created the node, or our own create succeeded and only its reply was lost.
@@ -109,7 +140,7 @@ func (r *restoration) upsert(ctx context.Context, w write) (Action, error) {
 // uses one transaction, so that the servers never see an empty container, which they would delete.
 func (r *restoration) createWithParents(ctx context.Context, s *saved) (err error) {
 	for range attemptsMax {
-		writes := []write{{Created, s}}
+		writes := []write{{Action: Created, saved: s}}
 		for p := s.parent; p != nil; p = p.parent {
 			_, found, err := r.zk.Exists(ctx, p.path)
 			if err != nil {
@@ -119,7 +150,7 @@ func (r *restoration) createWithParents(ctx context.Context, s *saved) (err erro
 				break
 			}
 			r.recreated[p] = true
-			writes = append([]write{{Created, p}}, writes...)
+			writes = append([]write{{Action: Created, saved: p}}, writes...)
 		}
 		err = r.send(ctx, writes...)
 		if !errors.Is(err, client.ErrNoNode) && !errors.Is(err, client.ErrNodeExists) {
@@ -132,7 +163,7 @@ func (r *restoration) createWithParents(ctx context.Context, s *saved) (err erro
 // restoreExisting restores a node that has appeared since diffTree looked for it.
 func (r *restoration) restoreExisting(ctx context.Context, s *saved) (Action, error) {
 	d := nodeDiff{saved: s}
-	err := retryOnConnectionLoss(func() error { return errors.Join(d.compareNode(ctx, r.zk), d.compareKind(ctx, r.zk)) })
+	err := retryOnConnectionLoss(func() error { return errors.Join(d.compareNode(ctx, r.zk, nil), d.compareKind(ctx, r.zk)) })
 	switch {
 	case err != nil:
 		return Created, err
@@ -146,7 +177,7 @@ func (r *restoration) restoreExisting(ctx context.Context, s *saved) (Action, er
 		r.keepKind(&d)
 	}
 	if d.dataDiffers {
-		err = r.send(ctx, write{DataSet, s})
+		err = r.send(ctx, write{Action: DataSet, saved: s})
 	}
 	if d.aclDiffers && err == nil {
 		_, err = r.zk.SetACL(ctx, s.path, s.create.ACL, client.AnyVersion)

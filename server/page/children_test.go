@@ -132,12 +132,13 @@ func TestSearchOfTheTree(t *testing.T) {
 	}
 
 	var many client.Ops
-	for i := range searchPageLength + 1 {
+	const last = 2000
+	for i := range last + 1 {
 		many.Create(fmt.Sprintf("/billing/%04d", i), nil, client.CreateOptions{})
 	}
 	f.must(f.c.Multi(t.Context(), &many))
-	if f.get(fmt.Sprint("/api/search?path=/&name=", searchPageLength), &found); len(found.Matches) != 1 || found.Stopped {
-		t.Errorf("on the second page: %+v", found)
+	if f.get(fmt.Sprint("/api/search?path=/&name=", last), &found); len(found.Matches) != 1 || found.Stopped {
+		t.Errorf("the last child: %+v", found)
 	}
 	if f.get("/api/search?path=/&name=0", &found); len(found.Matches) != pageLength || !found.Stopped {
 		t.Errorf("%d matches, stopped is %v", len(found.Matches), found.Stopped)

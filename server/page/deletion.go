@@ -64,31 +64,6 @@ func (d *deletion) add(path string, stat *client.Stat) error {
 	return nil
 }
 
-// addChildren adds all children of a znode to the deletion. It adds none if the user may not read that znode.
-func (d *deletion) addChildren(ctx context.Context, c *client.Client, parent nodeToDelete) error {
-	if parent.stat == nil || parent.stat.NumChildren == 0 {
-		return nil
-	}
-	for child, err := range c.AllChildren(ctx, parent.path, client.PageOptions{Stats: true}) {
-		// The znode was deleted in the meantime. That is no error here, because deleteSubtree makes the plan again, and
-		// notices the difference.
-		if errors.Is(err, client.ErrNoNode) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		var stat *client.Stat
-		if child.HasStat {
-			stat = &child.Stat
-		}
-		if err := d.add(parent.path+"/"+child.Name, stat); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // planDeletion reads a subtree level by level.
 func planDeletion(ctx context.Context, c *client.Client, root string) (*deletion, error) {
 	if root == "/" {
@@ -97,25 +72,23 @@ func planDeletion(ctx context.Context, c *client.Client, root string) (*deletion
 	if root == "/zookeeper" {
 		return nil, fmt.Errorf("%w: /zookeeper belongs to the servers, and cannot be deleted", errRequest)
 	}
-	_, stat, err := c.Get(ctx, root)
-	if err != nil {
-		return nil, err
-	}
-	d := &deletion{}
-	if err := d.add(root, &stat); err != nil {
-		return nil, err
-	}
-	sum := sha256.New()
-	for i := 0; i < len(d.all); i++ {
-		znode := d.all[i]
-		if err := d.addChildren(ctx, c, znode); err != nil {
-			return nil, err
+	d, sum := &deletion{}, sha256.New()
+	err := c.Walk(ctx, root, deletionMax, func(path string, stat *client.Stat, refusal error) error {
+		if refusal != nil && path == root {
+			return refusal
 		}
 		changed := int64(0)
-		if znode.stat != nil {
-			changed = znode.stat.Mzxid
+		if stat != nil {
+			changed = stat.Mzxid
 		}
-		_, _ = fmt.Fprintf(sum, "%q %d\n", znode.path, changed) // writing to a hash cannot fail
+		_, _ = fmt.Fprintf(sum, "%q %d\n", path, changed) // writing to a hash cannot fail
+		return d.add(path, stat)
+	})
+	if errors.Is(err, client.ErrLimitExceeded) {
+		return nil, errDeletion
+	}
+	if err != nil {
+		return nil, err
 	}
 	d.Digest = hex.EncodeToString(sum.Sum(nil))
 	return d, nil

@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -18,9 +17,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
-
-// readsAtOnce is how many znodes are read in parallel.
-const readsAtOnce = 256
 
 var (
 	// ErrChanged means that a znode was written during Read.
@@ -47,10 +43,11 @@ type Reader struct {
 	began         int64 // the server's zxid before the first znode was read
 	read, checked atomic.Int64
 
-	mu      sync.Mutex
 	seen    []sighting
-	widest  sighting // the znode with the most children
-	summary Summary  // Keeper and Kinds do not change while znodes are read
+	summary Summary // Keeper and Kinds do not change while znodes are read
+
+	mu     sync.Mutex
+	widest sighting // the znode with the most children
 }
 
 // sighting records a znode's Stat at the time it was read. Every write changes the Stat of the znode or of its parent,
@@ -78,10 +75,21 @@ func (r *Reader) Read(ctx context.Context, store func(*wire.MirrorNode) error) (
 	if err := r.identifyServer(ctx); err != nil {
 		return Summary{}, err
 	}
-	for level := []string{"/"}; len(level) > 0; {
-		if level, err = r.readLevel(ctx, level, store); err != nil {
-			return Summary{}, err
-		}
+	err = parallel.Walk[string, znode]{
+		Read: func(path string, budget *parallel.Budget) (znode, []string, error) {
+			n, err := r.readNode(ctx, path, budget)
+			r.noteWidth(sighting{path, n.stat})
+			return n, n.children, err
+		},
+		Visit: func(path string, n znode, err error) error {
+			if err != nil {
+				return explain(path, err)
+			}
+			return r.pass(path, &n, store)
+		},
+	}.Run("/")
+	if err != nil {
+		return Summary{}, err
 	}
 	if err := r.checkUnchanged(ctx); err != nil {
 		return Summary{}, err
@@ -96,35 +104,28 @@ func (r *Reader) currentZxid(ctx context.Context) (int64, error) {
 	return r.client.LastZxid(), explain("/", err)
 }
 
-// readLevel reads znodes whose parents are stored, and returns the paths of their children.
-func (r *Reader) readLevel(ctx context.Context, paths []string, store func(*wire.MirrorNode) error) ([]string, error) {
-	var next []string
-	r.seen = slices.Grow(r.seen, len(paths))
-	err := parallel.UntilError(len(paths), readsAtOnce, func(i int) error {
-		n, err := r.readNode(ctx, paths[i])
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if n.stat.NumChildren > r.widest.stat.NumChildren {
-			r.widest = sighting{paths[i], n.stat}
-		}
-		if err != nil {
-			return explain(paths[i], err)
-		}
-		r.read.Add(1)
-		r.seen = append(r.seen, sighting{paths[i], n.stat})
-		r.summary.Zxid = max(r.summary.Zxid, n.stat.Mzxid, n.stat.Pzxid)
-		if n.record == nil {
-			r.summary.Ephemerals++
-			return nil
-		}
-		r.summary.Nodes++
-		if hasWrapped(n.record.Created, n.children) {
-			r.summary.LowCounters = append(r.summary.LowCounters, paths[i])
-		}
-		next = append(next, n.children...)
-		return store(n.record)
-	})
-	return next, err
+func (r *Reader) noteWidth(s sighting) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if s.stat.NumChildren > r.widest.stat.NumChildren {
+		r.widest = s
+	}
+}
+
+// pass counts a znode, and passes it on unless it is ephemeral.
+func (r *Reader) pass(path string, n *znode, store func(*wire.MirrorNode) error) error {
+	r.read.Add(1)
+	r.seen = append(r.seen, sighting{path, n.stat})
+	r.summary.Zxid = max(r.summary.Zxid, n.stat.Mzxid, n.stat.Pzxid)
+	if n.record == nil {
+		r.summary.Ephemerals++
+		return nil
+	}
+	r.summary.Nodes++
+	if hasWrapped(n.record.Created, n.children) {
+		r.summary.LowCounters = append(r.summary.LowCounters, path)
+	}
+	return store(n.record)
 }
 
 // checkUnchanged returns ErrChanged if a znode has changed since it was read. A higher zxid alone proves nothing,
@@ -137,7 +138,7 @@ func (r *Reader) checkUnchanged(ctx context.Context) error {
 	if now == r.began && !r.summary.Keeper { // Keeper's zxids have not been tested, so nothing relies on them
 		return nil
 	}
-	return parallel.UntilError(len(r.seen), readsAtOnce, func(i int) error {
+	return parallel.UntilError(len(r.seen), parallel.ReadsMax, func(i int) error {
 		before := &r.seen[i]
 		stat, exists, err := r.client.Exists(ctx, before.path)
 		if err == nil && (!exists || stat != before.stat) {

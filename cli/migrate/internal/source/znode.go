@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -48,8 +49,8 @@ type znode struct {
 	children []string         // their paths
 }
 
-func (r *Reader) readNode(ctx context.Context, path string) (znode, error) {
-	z, err := subtree.Reader{Client: r.client, Kinds: r.summary.Kinds}.Read(ctx, path)
+func (r *Reader) readNode(ctx context.Context, path string, budget *parallel.Budget) (znode, error) {
+	z, err := subtree.Reader{Client: r.client, Kinds: r.summary.Kinds}.ReadWithin(ctx, path, budget.Reserve)
 	stat := z.Stat
 	n := znode{stat: stat}
 	if err != nil || z.Mode == client.ModeEphemeral {

@@ -42,29 +42,54 @@ func fill(b *testing.B, c *client.Client, root string, znodes, fanOut int) {
 // cost is what one run of a command has taken.
 type cost struct {
 	seconds, megabytes float64
+	cpuSeconds         float64
+	trips              int64
 	output             [sha256.Size]byte
 }
 
 var peakMemory = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
 
-// measure samples the memory, because the peak that wait reports includes that of this process.
-func measure(b *testing.B, program string, args ...string) (c cost) {
+func measure(b *testing.B, program string, args ...string) cost {
 	b.Helper()
+	return measureCommand(b, exec.CommandContext(b.Context(), program, args...), 0, 0)
+}
+
+// lineCounter calls the function 'reached' when it has got the given number of lines.
+type lineCounter struct {
+	left    int
+	reached func()
+}
+
+func (l *lineCounter) Write(p []byte) (int, error) {
+	if l.left -= bytes.Count(p, []byte("\n")); l.left <= 0 {
+		l.reached()
+	}
+	return len(p), nil
+}
+
+// measureCommand runs a command to its end with this status, or until it has printed linesMax lines, if that is not 0.
+// It samples the memory, because the peak that wait reports includes that of this process.
+func measureCommand(t testing.TB, cmd *exec.Cmd, status, linesMax int) (c cost) {
+	t.Helper()
 	var stderr bytes.Buffer
 	output := sha256.New()
-	cmd := exec.CommandContext(b.Context(), program, args...)
 	cmd.Stdout, cmd.Stderr = output, &stderr
+	if linesMax > 0 {
+		cmd.Stdout = &lineCounter{linesMax, func() { _ = cmd.Process.Kill() }}
+		status = -1
+	}
 	began := time.Now()
-	require.NoError(b, cmd.Start())
+	require.NoError(t, cmd.Start())
 	ended := make(chan error)
 	go func() { ended <- cmd.Wait() }()
 	for {
 		select {
 		case err := <-ended:
-			require.NoError(b, err, "%v: %s", args, &stderr)
+			require.Equal(t, status, cmd.ProcessState.ExitCode(), "%v: %v: %s", cmd.Args, err, &stderr)
 			c.seconds, c.output = time.Since(began).Seconds(), [sha256.Size]byte(output.Sum(nil))
+			c.cpuSeconds = (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
 			return c
-		case <-time.After(10 * time.Millisecond):
+		case <-time.After(5 * time.Millisecond):
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid)) // it may just have ended
 			if found := peakMemory.FindSubmatch(status); found != nil {
 				kilobytes, _ := strconv.ParseFloat(string(found[1]), 64)
@@ -131,11 +156,13 @@ func BenchmarkBesideRelease(b *testing.B) {
 	}
 }
 
-const farAway = 10 * time.Millisecond
+const (
+	farAway = 10 * time.Millisecond
+	zkCli   = "/usr/share/zookeeper/bin/zkCli.sh"
+)
 
 // BenchmarkSetACLFarAway lets both shells protect 5,000 znodes of a ZooKeeper. Half of them are parents.
 func BenchmarkSetACLFarAway(b *testing.B) {
-	const zkCli = "/usr/share/zookeeper/bin/zkCli.sh"
 	processes.NeedProgram(b, zkCli)
 	s := startServer(b, true)
 	fill(b, s.cluster.Connect(b), "/app", 5000, 2)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +18,8 @@ import (
 type link struct {
 	// delay makes every answer late.
 	delay time.Duration
+	// trips, if set, counts round trips. Answers that arrive while an earlier one is on its way share its round trip.
+	trips *atomic.Int64
 	// cuts is called for each request. If it returns true, the server gets the request, but the
 	// client gets no further answer on that connection.
 	cuts func(wire.OpCode) bool
@@ -103,12 +106,18 @@ func (l link) forwardAnswers(client, server net.Conn, cut <-chan struct{}) {
 	go func() {
 		defer close(chunks)
 		buffer := make([]byte, 64<<10)
+		var tripEnds time.Time
 		for {
 			n, err := server.Read(buffer)
 			if err != nil {
 				return
 			}
-			chunks <- chunk{append([]byte(nil), buffer[:n]...), time.Now().Add(l.delay)}
+			now := time.Now()
+			if l.trips != nil && now.After(tripEnds) {
+				l.trips.Add(1)
+				tripEnds = now.Add(l.delay)
+			}
+			chunks <- chunk{append([]byte(nil), buffer[:n]...), now.Add(l.delay)}
 		}
 	}()
 	isCut := false

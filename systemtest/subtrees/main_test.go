@@ -4,11 +4,13 @@
 //
 //	go test -v -run . ./systemtest/subtrees
 //	go test -run '^$' -bench . -benchtime 1x ./systemtest/subtrees
+//	make bench-commands
 //
 // Contract: a test judges the tree that a command leaves, and not only its status.
 package subtrees
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"testing"
@@ -20,6 +22,13 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if len(os.Args) == 5 && os.Args[1] == helperArgument {
+		if err := runHelper(os.Args[2], os.Args[3], os.Args[4]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	longtests.MarkPackage(m)
 	processes.Main(m)
 }

@@ -1,0 +1,178 @@
+package subtrees
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+)
+
+// helperArgument makes the test binary run one recipe or a plain walk, so that its time and memory can be measured like a
+// command's. The next arguments are a name, a server and a number.
+const helperArgument = "helper"
+
+func runHelper(name, server, number string) error {
+	n, err := strconv.Atoi(number)
+	if err != nil {
+		return err
+	}
+	ctx := context.Background()
+	h := helper{ctx: ctx, n: n, path: fmt.Sprint("/", name, time.Now().UnixNano()), options: client.Options{Servers: []string{server}}}
+	if h.c, err = client.Dial(ctx, h.options); err != nil {
+		return err
+	}
+	return errors.Join(h.run(name), h.c.Close(ctx))
+}
+
+// helper runs a recipe with n participants or entries, which share one session.
+type helper struct {
+	ctx     context.Context
+	c       *client.Client
+	options client.Options
+	path    string
+	n       int
+}
+
+func (h helper) together(do func(i int) error) error { return parallel.UntilError(h.n, h.n, do) }
+
+func (h helper) inTurn(do func(i int) error) error { return parallel.UntilError(h.n, 1, do) }
+
+func (h helper) release(held *recipes.Held, err error) error {
+	if err != nil {
+		return err
+	}
+	return held.Release(h.ctx)
+}
+
+func (h helper) run(name string) error {
+	ctx, c, path, o := h.ctx, h.c, h.path, recipes.LockOptions{}
+	switch name {
+	case "walk":
+		return h.walk()
+	case "Cache":
+		return h.fillCache()
+	case "Room":
+		return h.chat()
+	case "Barrier":
+		b := recipes.NewBarrier(c, path)
+		return h.inTurn(func(int) error { return errors.Join(b.Raise(ctx), b.Lift(ctx), b.Wait(ctx)) })
+	case "Counter":
+		return h.inTurn(func(int) error {
+			_, err := recipes.NewCounter(c, path).Add(ctx, 1)
+			return err
+		})
+	case "DoubleBarrier":
+		return h.together(func(int) error {
+			b := recipes.NewDoubleBarrier(c, path, h.n, o)
+			return errors.Join(b.Enter(ctx), b.Leave(ctx))
+		})
+	case "Election":
+		return h.together(func(int) error { return h.release(recipes.NewElection(c, path, o).Campaign(ctx)) })
+	case "Group":
+		err := h.together(func(i int) error { return recipes.NewGroup(c, path, strconv.Itoa(i)).Join(ctx) })
+		_, listErr := recipes.NewGroup(c, path, "").List(ctx)
+		return errors.Join(err, listErr)
+	case "Lock":
+		return h.together(func(int) error { return h.release(recipes.NewLock(c, path, o).Acquire(ctx)) })
+	case "RWLock":
+		return h.together(func(i int) error {
+			l := recipes.NewRWLock(c, path, o)
+			return h.release([]*recipes.Lock{l.Read(), l.Write()}[i%2].Acquire(ctx))
+		})
+	case "Semaphore":
+		return h.together(func(int) error { return h.release(recipes.NewSemaphore(c, path, 3, o).Acquire(ctx)) })
+	case "Queue":
+		q := recipes.NewQueue(c, path)
+		if err := h.inTurn(func(int) error { return q.Put(ctx, []byte("x"), 100) }); err != nil {
+			return err
+		}
+		return h.inTurn(func(int) error {
+			_, err := q.Take(ctx)
+			return err
+		})
+	case "LockingQueue":
+		q := recipes.NewLockingQueue(c, path)
+		if err := h.inTurn(func(int) error { return q.Put(ctx, []byte("x"), 100) }); err != nil {
+			return err
+		}
+		return h.inTurn(func(int) error {
+			claim, err := q.Take(ctx)
+			if err != nil {
+				return err
+			}
+			return claim.Ack(ctx)
+		})
+	}
+	return fmt.Errorf("no helper is called %s", name)
+}
+
+// walk is the yardstick: it reads /app level by level, with n requests for each znode and 256 in flight.
+func (h helper) walk() error {
+	for level := []string{"/app"}; len(level) > 0; {
+		children := make([][]string, len(level))
+		err := parallel.UntilError(h.n*len(level), 256, func(request int) (err error) {
+			i := request / h.n
+			switch request % h.n % 3 {
+			case 0:
+				var names []string
+				names, err = h.c.Children(h.ctx, level[i])
+				if request%h.n == 0 {
+					for _, name := range names {
+						children[i] = append(children[i], level[i]+"/"+name)
+					}
+				}
+			case 1:
+				_, _, err = h.c.Get(h.ctx, level[i])
+			case 2:
+				_, _, err = h.c.GetACL(h.ctx, level[i])
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		level = slices.Concat(children...)
+	}
+	return nil
+}
+
+func (h helper) fillCache() error {
+	cache, ended := recipes.NewCache(h.c, "/app"), make(chan error, 1)
+	go func() { ended <- cache.Run(h.ctx, nil) }()
+	select {
+	case <-cache.Ready():
+		return nil
+	case err := <-ended:
+		return err
+	}
+}
+
+func (h helper) chat() error {
+	var received sync.WaitGroup
+	received.Add(h.n)
+	dial := func(ctx context.Context) (*client.Client, error) { return client.Dial(ctx, h.options) }
+	room, err := recipes.JoinRoom(h.path[1:], "me", dial, recipes.RoomEvents{
+		Message: func(recipes.Message) { received.Done() },
+		Present: func([]string) {},
+		Notice:  func(string) {},
+	})
+	if err != nil {
+		return err
+	}
+	defer room.Leave()
+	err = h.inTurn(func(int) error {
+		_, err := room.Send(h.ctx, "hello")
+		return err
+	})
+	if err == nil {
+		received.Wait()
+	}
+	return err
+}

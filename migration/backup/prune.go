@@ -43,11 +43,13 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 	// Take the present time from the new backup, so that it comes from the same clock as the times of the other files.
 	now := own[i].lastWritten
 	counted := countedByKeep(own, made)
+	r := remover{folder: f}
+	defer r.close()
 	for _, old := range slices.Backward(counted[min(max(keep, 1), len(counted)):]) {
 		if old.name == made.name || old.beingWritten(now) {
 			continue
 		}
-		if err := f.Remove(ctx, old); err != nil {
+		if err := r.remove(ctx, old); err != nil {
 			return deleted, err
 		}
 		deleted = append(deleted, old)
@@ -56,7 +58,7 @@ func (f *Folder) PruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 		if now.Sub(old.lastWritten) < uploadTimeMax {
 			continue
 		}
-		if err := f.Remove(ctx, old); err != nil {
+		if err := r.remove(ctx, old); err != nil {
 			return deleted, err
 		}
 	}
@@ -94,20 +96,41 @@ func (k *Kept) beingWritten(now time.Time) bool {
 
 // Remove deletes a backup. If it is interrupted, the backup is either whole or no longer listed.
 func (f *Folder) Remove(ctx context.Context, kept Kept) error {
+	r := remover{folder: f}
+	defer r.close()
+	return r.remove(ctx, kept)
+}
+
+// remover deletes backups through one trash directory, because reserving that directory lists the whole folder.
+type remover struct {
+	folder  *Folder
+	trash   string
+	release func() // nil until the trash is reserved
+}
+
+func (r *remover) remove(ctx context.Context, kept Kept) error {
+	f := r.folder
 	if f.bucket != nil {
 		return f.bucket.remove(ctx, kept.name)
 	}
-	trash, remove, err := f.Unfinished()
-	if err != nil {
-		return os.RemoveAll(filepath.Join(f.dir, kept.name)) // the disk may be full, and this frees space
+	if r.release == nil {
+		var err error
+		if r.trash, r.release, err = f.Unfinished(); err != nil {
+			return os.RemoveAll(filepath.Join(f.dir, kept.name)) // the disk may be full, and this frees space
+		}
 	}
-	defer remove()
-	err = os.Rename(filepath.Join(f.dir, kept.name), filepath.Join(trash, kept.name))
+	err := os.Rename(filepath.Join(f.dir, kept.name), filepath.Join(r.trash, kept.name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // another command was faster
 	}
 	if err != nil {
 		return err
 	}
-	return os.RemoveAll(filepath.Join(trash, kept.name))
+	return os.RemoveAll(filepath.Join(r.trash, kept.name))
+}
+
+func (r *remover) close() {
+	if r.release != nil {
+		r.release()
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
 // existing is what the tree has at the path of one node of the input.
@@ -17,9 +18,11 @@ type existing struct {
 func (p *planner) readExisting(ctx context.Context, batch []*input) []existing {
 	reads := make([]existing, len(batch))
 	var unknown []*existing
+	belowMissing := map[string]bool{} // the outline does not have this batch yet
 	for i, n := range batch {
 		reads[i].Path = join(p.Root, n.Path)
-		if p.outline.get(parentOf(n.Path)).has(missing) {
+		if parent := parentOf(n.Path); belowMissing[parent] || p.outline.get(parent).has(missing) {
+			belowMissing[n.Path] = true
 			reads[i].Err = client.ErrNoNode
 		} else {
 			unknown = append(unknown, &reads[i])
@@ -42,7 +45,7 @@ func (p *planner) readExisting(ctx context.Context, batch []*input) []existing {
 	if !p.readTogether(ctx, small) {
 		others = append(others, small...)
 	}
-	p.pool.For(len(others), func(i int) {
+	parallel.For(len(others), concurrencyMax, func(i int) {
 		read := others[i]
 		read.Data, read.Stat, read.Err = p.Client.Get(ctx, read.Path)
 	})

@@ -70,7 +70,7 @@ func (im *Import) Plan(ctx context.Context, in io.Reader) (*Plan, error) {
 	p := &planner{
 		Import:     im,
 		Plan:       im.plan,
-		pool:       parallel.NewPool(concurrencyMax),
+		pool:       parallel.NewPool(parallel.ReadsMax),
 		newParents: map[aclNumber]parent{},
 		chooser:    defaultacl.New(im.Client, defaultacl.ForData),
 		inherited:  map[aclNumber][]client.ACL{openACL: client.OpenACL()},

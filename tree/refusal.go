@@ -1,5 +1,11 @@
 package tree
 
+import (
+	"bytes"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
 // Refusal says why the leader has refused a transaction. The leader still proposes the transaction, but replaces its
 // whole body with the Refusal. No operation can decode such a body, so the transaction fails in the same way on servers
 // of every version, and the client gets its error in order with its other replies.
@@ -37,4 +43,15 @@ func (txn *Transaction) Refused() (Refusal, bool) {
 		return 0, false
 	}
 	return Refusal(txn.Body[0]), true
+}
+
+// PrematureReconfig returns the body of a reconfig that the leader refuses because its new servers still copy the data. Apply
+// reads only the error. The byte after it tells the client's server that the request is worth repeating.
+func PrematureReconfig() []byte {
+	return append(wire.AppendInt(nil, int32(wire.ErrNewConfigNoQuorum)), 1)
+}
+
+// IsPrematureReconfig reports whether txn has the body that PrematureReconfig returns.
+func (txn *Transaction) IsPrematureReconfig() bool {
+	return txn.Op == OpReconfig && bytes.Equal(txn.Body, PrematureReconfig())
 }

@@ -236,5 +236,5 @@ func (c *Conn) answersAtOnce() bool {
 
 // maySubmit reports whether the next write in the queue may be submitted now. mu is held.
 func (c *Conn) maySubmit() bool {
-	return !c.flow.OnlyQueues() && !c.window.Full() && c.queue.MaySubmit(c.s.syncs.reached.Load())
+	return !c.flow.OnlyQueues() && !c.window.Full() && !c.reconfig.isWaiting() && c.queue.MaySubmit(c.s.syncs.reached.Load())
 }

@@ -108,6 +108,7 @@ type Conn struct {
 	longReplyBytes int
 	waitsForIndex  bool // the connection is listed in Service.syncs
 	stepState
+	reconfig *pendingReconfig // nil unless the client has sent one
 
 	// What makes its requests wait:
 	flow      flowcontrol.State

@@ -229,6 +229,10 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 	switch r.Op {
 	case wire.OpPing:
 		r.Xid = wire.XidPing
+		if c.reconfig.isWaiting() {
+			c.answerPingEarly(r)
+			return
+		}
 	case wire.OpAuth:
 		r.Code, answered = c.client.Authenticate(body)
 	case wire.OpSASL:

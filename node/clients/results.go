@@ -58,6 +58,9 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 			c.onSessionResult(res)
 		}
 	default:
+		if c.postponeReconfig(txn, res) {
+			return
+		}
 		s.noteResult(c, txn, res)
 		c.cost = 0
 		c.complete(tree.RequestSequence(req), z, res)

@@ -55,6 +55,7 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 		}
 		id := c.session.Load()
 		s.renewLease(c)
+		c.repeatReconfig()
 		if c.lease.Exists() {
 			anyLease = true
 		}

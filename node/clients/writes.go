@@ -126,6 +126,9 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 		// the bytes in flight, many of them together could keep long writes waiting forever.
 		r.InFlight = 0
 	}
+	if op == tree.OpReconfig {
+		c.reconfig = &pendingReconfig{framed: tree.AppendFramed(nil, &txn)}
+	}
 	c.pending.add(&txn)
 	c.pending.writes++
 	c.pending.bytes += r.InFlight

@@ -22,8 +22,8 @@ type ordering struct {
 	screening        screening
 	newestAtLastTick zxid.Zxid // the last record of the newest batch, as of the last tick
 	followersAreFar  bool      // a batch has been in flight for a whole tick without being committed
-	// reconfigWaitsUntil is set while the first waiting transaction is a reconfig whose new servers catch up; see awaitNewServers.
-	reconfigWaitsUntil clock.Millis
+	// expectsGuestsUntil is how long the servers that a reconfig has asked for count as catching up; see expectGuests.
+	expectsGuestsUntil clock.Millis
 }
 
 // waitingBytesMax is the size at which waiting transactions no longer wait for the current batch.
@@ -94,9 +94,6 @@ func (r *Replica) proposeNow(txn []byte) (done bool) {
 	}
 	if tree.TransactionOp(txn) == tree.OpReconfig {
 		txn = r.reconfigure(txn)
-		if r.order.reconfigWaitsUntil != 0 {
-			return false
-		}
 		if txn == nil || !r.core.CanPropose() {
 			return true
 		}

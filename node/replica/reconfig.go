@@ -26,7 +26,7 @@ type Reconfig struct {
 
 // reconfigure executes a client's reconfig, and returns what the caller must still propose. For a refused reconfig,
 // that is a transaction that reports the error to the client. For a request to switch the data format, it is the
-// transaction that does so. Otherwise it is nil. If it leaves order.reconfigWaitsUntil set, the caller must try again later instead.
+// transaction that does so. Otherwise it is nil.
 func (r *Replica) reconfigure(encoded []byte) []byte {
 	var txn tree.Transaction
 	if tree.DecodeTransaction(encoded, &txn) != nil {
@@ -36,11 +36,12 @@ func (r *Replica) reconfigure(encoded []byte) []byte {
 		return r.switchFormat(&txn)
 	}
 	code := r.tryReconfigure(&txn)
-	if code != wire.ErrNewConfigNoQuorum || r.now >= r.order.reconfigWaitsUntil {
-		r.order.reconfigWaitsUntil = 0
-	}
 	if code == wire.OK {
 		return nil
+	}
+	if code == wire.ErrNewConfigNoQuorum && r.now < r.order.expectsGuestsUntil {
+		txn.Body = tree.PrematureReconfig()
+		return tree.AppendTransaction(nil, &txn)
 	}
 	return refuseReconfig(&txn, code)
 }
@@ -87,7 +88,7 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 	denial := r.state.Tree.CheckReconfig(txn, r.opt.Settings)
 	if err := r.core.CheckReconfigure(members); err != nil {
 		if denial == wire.OK && errors.Is(err, zab.ErrReconfigNoQuorum) {
-			r.awaitNewServers(members)
+			r.expectGuests(members)
 		}
 		return reconfigCode(err)
 	}
@@ -100,16 +101,18 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 	return reconfigCode(r.core.Reconfigure(members, txn.Origin, txn.Request))
 }
 
-// newServersTimeout is how long a reconfig waits for servers that it has allowed to follow. A refused server tries again within
-// a second. Later writes wait too, because none may overtake the reconfig.
-const newServersTimeout clock.Millis = 3000
+// guestConnectTimeout is how long a server that may follow can take to connect. A refused server tries again within a second.
+const guestConnectTimeout clock.Millis = 5000
 
-// awaitNewServers lets the servers that a permitted reconfig adds copy the data, and makes the reconfig wait for them
-// (rule a-request-names-a-server). It does so only once for each server. After the timeout they go on copying, and a later
-// reconfig adds them.
-func (r *Replica) awaitNewServers(members []zab.Member) {
-	if r.order.reconfigWaitsUntil == 0 && r.opt.NameGuests != nil && r.opt.NameGuests(members) {
-		r.order.reconfigWaitsUntil = r.now + newServersTimeout
+// expectGuests lets the servers that a permitted reconfig adds copy the data (rule a-request-names-a-server). While they connect
+// or copy, the reconfig is refused as premature, and its client's server repeats it. So no other write has to wait.
+func (r *Replica) expectGuests(members []zab.Member) {
+	isNamed := r.opt.NameGuests != nil && r.opt.NameGuests(members)
+	copies := func(f zab.FollowerStatus) bool {
+		return !f.Member && !f.UpToDate && !f.Behind && memberIn(members, f.Server) != nil
+	}
+	if isNamed || slices.ContainsFunc(r.core.Followers(), copies) {
+		r.order.expectsGuestsUntil = r.now + guestConnectTimeout
 	}
 }
 

@@ -108,7 +108,7 @@ func change(t *testing.T, r *rand.Rand, session *client.Client, steps int) {
 		case 6:
 			_, _ = session.Set(t.Context(), path, fmt.Append(nil, i), client.AnyVersion)
 		case 7:
-			id := client.ID{Scheme: "digest", ID: fmt.Sprintf("user%d:x", r.IntN(3))}
+			id := client.ID{Scheme: "digest", ID: fmt.Sprintf("user%d:hash", r.IntN(3))}
 			_, _ = session.SetACL(t.Context(), path, []client.ACL{{Perms: client.PermAll, ID: id}}, client.AnyVersion)
 		case 8:
 			quota := "/zookeeper/quota" + path[:2]

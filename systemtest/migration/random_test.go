@@ -397,7 +397,7 @@ func (u *users) during(interrupt func()) {
 					most.Done()
 				}
 				// A snapshot lacks access lists that are newer than its beginning.
-				own := []client.ACL{{Perms: client.PermAll, ID: client.ID{Scheme: "digest", ID: fmt.Sprintf("%d:x", r.Uint32())}}}
+				own := []client.ACL{{Perms: client.PermAll, ID: client.ID{Scheme: "digest", ID: fmt.Sprintf("%d:hash", r.Uint32())}}}
 				var ops client.Ops
 				for range 3 {
 					ops.Create("/tenants/", nil, client.CreateOptions{Mode: client.ModePersistentSequential, ACL: own})

@@ -121,6 +121,7 @@ func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 	case p.Table == nil:
 		return p.join(ctx)
 	case p.Join != "":
+		p.inviteItself(ctx)
 		return p.withCurrentMembers(ctx), nil
 	}
 	return p.withEarlierCluster(ctx)

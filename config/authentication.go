@@ -159,13 +159,22 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 	}
 }
 
-// checkEnforcedSchemes reports schemes that refuse nobody. It is only for TOML files, because ZooKeeper accepts them.
-func (c *Config) checkEnforcedSchemes(file string, line func(key string) int, p *Problems) {
+// dropOpenSchemes notes the enforced schemes that refuse nobody, and drops them if a real one remains. Otherwise they stay, because
+// no client could be served. It is only for TOML files, because ZooKeeper accepts them.
+func (c *Config) dropOpenSchemes(file string, line func(key string) int) {
 	admitsAll := map[string]string{"ip": "every client has an address", "digest": "any client can make up a password"}
+	strict := slices.DeleteFunc(slices.Clone(c.EnforceAuth), func(scheme string) bool { return admitsAll[scheme] != "" })
+	what := "this scheme keeps no one out, because "
+	if len(strict) > 0 {
+		what = "this scheme does not count as a login, because "
+	}
 	for _, scheme := range c.EnforceAuth {
 		if why := admitsAll[scheme]; why != "" {
-			p.add(file, line("enforce_auth"), scheme, "this scheme keeps no one out, because "+why, "enforce only sasl or x509")
+			c.Unmet.add(file, line("enforce_auth"), scheme, what+why, "enforce only sasl or x509")
 		}
+	}
+	if len(strict) > 0 {
+		c.EnforceAuth = strict
 	}
 }
 

@@ -51,10 +51,11 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.SnapshotCountSet] = true
 	reached[&c.SnapshotBytesSet] = true
 	reached[&c.ResultHistoryBytesSet] = true
-	reached[&c.NoAutocreate] = true        // only a zoo.cfg sets it
-	reached[&c.ServerLogin] = true         // only a zoo.cfg sets it
-	reached[&c.PreferIPv4] = true          // only a zoo.cfg sets it
-	reached[&c.Unmet] = true               // only a zoo.cfg sets it
+	reached[&c.NoAutocreate] = true // only a zoo.cfg sets it
+	reached[&c.ServerLogin] = true  // only a zoo.cfg sets it
+	reached[&c.PreferIPv4] = true   // only a zoo.cfg sets it
+	reached[&c.Unmet] = true
+	reached[&c.NeedsNamedAuthority] = true
 	reached[&c.SASL.InheritsLogins] = true // only a zoo.cfg sets it
 	reached[&c.SASL.EarlierLogins] = true  // the data directory decides it
 	reached[&c.TextOnly] = true            // only a check sets it

@@ -117,7 +117,7 @@ func TestJavasSwitchForRevocationGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestSettingsThatWouldAdmitAnyoneAreRefused(t *testing.T) {
+func TestSettingsThatWouldAdmitAnyoneAreNoted(t *testing.T) {
 	const own = "certificate = 'own.pem'\n"
 	for text, mistake := range map[string]string{
 		"[tls]\nrequired = true\n" + own:                     "tls.trusted",
@@ -136,11 +136,12 @@ func TestSettingsThatWouldAdmitAnyoneAreRefused(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "server.toml")
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
-		_, err := Load(file)
+		c, err := Load(file)
+		require.NoError(t, err, text)
 		if mistake == "" {
-			require.NoError(t, err, text)
+			require.Empty(t, c.Unmet, text)
 		} else {
-			require.ErrorContains(t, err, strconv.Quote(mistake), text)
+			require.ErrorContains(t, c.Unmet, strconv.Quote(mistake), text)
 		}
 	}
 }

@@ -44,6 +44,9 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		err = p.refuseZooKeeperData()
 	}
 	if err == nil {
+		err = p.refuseOpenSettings()
+	}
+	if err == nil {
 		err = p.checkAccessRules()
 	}
 	if err == nil {

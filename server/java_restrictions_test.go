@@ -51,6 +51,23 @@ func makeHostCertificates(t *testing.T) (dir string) {
 	return dir
 }
 
+// handshakeOf returns the result of a server's handshake with a client.
+func handshakeOf(t *testing.T, client *certificates.Manager, server *tls.Config) error {
+	t.Helper()
+	l, err := tls.Listen("tcp", "127.0.0.1:0", server)
+	require.NoError(t, err)
+	defer l.Close()
+	go func() {
+		if nc, err := client.Dial(t.Context(), "tcp", l.Addr().String()); err == nil {
+			nc.Close()
+		}
+	}()
+	nc, err := l.Accept()
+	require.NoError(t, err)
+	defer nc.Close()
+	return nc.(*tls.Conn).HandshakeContext(t.Context())
+}
+
 func TestClientHostnameVerification(t *testing.T) {
 	dir := makeHostCertificates(t)
 	const on = "ssl.clientHostnameVerification=true\n"
@@ -64,20 +81,9 @@ func TestClientHostnameVerification(t *testing.T) {
 		{on + "ssl.hostnameVerification=false", "elsewhere.pem", true},
 	} {
 		_, o := resolveIn(t, dir, clientTLSLines+c.lines)
-		l, err := tls.Listen("tcp", "127.0.0.1:0", o.TLS.Config)
-		require.NoError(t, err)
-		defer l.Close()
 		own, err := certificates.New(certificates.Options{Certificate: filepath.Join(dir, c.file), Trusted: filepath.Join(dir, "ca.pem")})
 		require.NoError(t, err)
-		go func() {
-			if nc, err := own.Dial(t.Context(), "tcp", l.Addr().String()); err == nil {
-				nc.Close()
-			}
-		}()
-		nc, err := l.Accept()
-		require.NoError(t, err)
-		defer nc.Close()
-		err = nc.(*tls.Conn).HandshakeContext(t.Context())
+		err = handshakeOf(t, own, o.TLS.Config)
 		require.Equal(t, c.admits, err == nil, "%+v: %v", c, err)
 	}
 }

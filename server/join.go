@@ -117,6 +117,11 @@ func resolveToStart(ctx context.Context, f Flags) (*Plan, error) {
 		return p, err
 	}
 	p.keepDataDirectory()
+	if len(p.Config.Unmet) > 0 && (p.Table == nil || p.lacksData()) {
+		if err := p.refuseOpenSettings(); err != nil {
+			return p, err
+		}
+	}
 	switch {
 	case p.Table == nil:
 		return p.join(ctx)

@@ -164,7 +164,9 @@ func (f Flags) firstToken(ctx context.Context, c remote.Cluster) (given string, 
 	if given, err = f.givenToken(); err != nil {
 		return "", 0, err
 	}
-	if f.helper { // it has its lease and its number, and the servers know of tokens without an invitation
+	// A Follower has its number, and the servers know of tokens without an invitation. If it has no lease, it invites itself
+	// like a server: a cluster that is a copy of another one, or has been handed over, allows no ephemeral znodes.
+	if f.helper && given != "" {
 		return given, 0, nil
 	}
 	if given == "" {

@@ -38,4 +38,5 @@ var differences = []Difference{
 	{Test, "TestCopyReadsAReplacedZnodeAgain", "", "an export has the sequence counters"},
 	{Test, "TestExportTellsNumbersThatAreNotSequential", "", "an export has the sequence counters"},
 	{Test, "TestImportOfHiddenDigestsFailsAndCanBeDeleted", "", "an import refuses hidden digests, unless it is told to accept them"},
+	{Page, "docs/troubleshooting.md", `^until zabkeeper status --may-stop`, "the loop ends if the server may not come back"},
 }

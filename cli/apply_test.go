@@ -204,6 +204,22 @@ func TestALargeImportSaysThatItWorksInBatches(t *testing.T) {
 	s.want(0, "", "diff", "/db", file)
 }
 
+// ZooKeeper would accept these requests, log more than it can read, and fail at its next start.
+func TestLoginsCountForTheSizeOfATransaction(t *testing.T) {
+	s := newSite(t, embedded.Start(t))
+	for root, format := range map[string]string{
+		"/own":       `{"path":"/%d","acl":["auth::cdrwa"]}`,
+		"/temporary": `{"path":"/%d","acl":["world:anyone:r"]} {"path":"/%[1]d/a","acl":["world:anyone:r"]}`,
+	} {
+		var lines strings.Builder
+		for i := range 4000 {
+			fmt.Fprintln(&lines, fmt.Sprintf(format, i))
+		}
+		file := s.file(`{"path":"/"}` + lines.String())
+		s.refuses("do not fit into one transaction", "", "--auth", "digest:anna:secret", "--atomic", file, root)
+	}
+}
+
 func TestPrune(t *testing.T) {
 	s := newSite(t, embedded.Start(t))
 	s.want(0, settingsOf("db1", "5432")+`{"path":"/old"} {"path":"/old/a"} {"path":"/locks"} {"path":"/locks/idle"} {"path":"/locks/busy"}

@@ -20,6 +20,9 @@ const (
 	shortRequestBytes = 1 << 10
 )
 
+// loginsBytes is the space that is set aside for the logins which servers put in the place of an ACL entry with the scheme auth.
+const loginsBytes = 256
+
 // errDoesNotFit is an ErrTooLarge for the changes of a plan.
 var errDoesNotFit error = doesNotFitError{}
 
@@ -44,21 +47,26 @@ type guard struct {
 	version int32
 }
 
+func (g guard) requestBytes() int {
+	const bytesOfCheck, bytesOfCzxid = 17, 8
+	if g.czxid != 0 {
+		return bytesOfCheck + bytesOfCzxid + len(g.path)
+	}
+	return bytesOfCheck + len(g.path)
+}
+
 func (p *planner) guard(path string, stat *client.Stat, isChanged bool) {
 	if !p.isAllOrNothing() {
 		return
 	}
-	const bytesOfCheck, bytesOfCzxid = 17, 8
-	bytes := bytesOfCheck + len(realPath(p.Client, path))
 	g := guard{path: path, version: stat.Version}
 	if p.extensions.Has(client.ExtCheckCzxid) {
 		g.czxid = stat.Czxid
-		bytes += bytesOfCzxid
 	}
 	if isChanged && g.czxid == 0 {
 		return
 	}
-	p.guards.bytes += bytes
+	p.guards.bytes += g.requestBytes()
 	if p.guards.bytes > wire.FrameBytesMax {
 		p.guards.list = nil
 		return
@@ -115,29 +123,49 @@ type transaction struct {
 	mayBeMade bool // a reply was lost, and nothing has shown since that the transaction has failed
 }
 
-func (t *transaction) operations() (ops *client.Ops, bytes int) {
-	ops = new(client.Ops)
+func (t *transaction) operations() *client.Ops {
+	ops := new(client.Ops)
 	for _, g := range t.guards {
 		if g.czxid != 0 {
 			ops.CheckCzxid(g.path, g.czxid, g.version)
 		} else {
 			ops.Check(g.path, g.version)
 		}
-		bytes += len(g.path)
 	}
 	for _, c := range t.changes {
 		c.AddTo(ops)
-		bytes += c.requestBytes()
 	}
 	if t.im.DryRun {
 		addFailure(ops)
 	}
-	return ops, bytes
+	return ops
+}
+
+// loggedBytes estimates the length of the transaction in a server's log. ZooKeeper limits only the request, which can be
+// much shorter. It logs the transaction all the same, and then cannot read that log, so it never starts again.
+func (t *transaction) loggedBytes() (bytes int) {
+	chroot := len(t.im.Client.Chroot())
+	for _, g := range t.guards {
+		bytes += chroot + g.requestBytes()
+	}
+	for _, c := range t.changes {
+		bytes += chroot + c.requestBytes()
+		for _, entry := range c.acl {
+			if entry.ID.Scheme == "auth" {
+				bytes += loginsBytes
+			}
+		}
+	}
+	return bytes
 }
 
 // commit sends the transaction. Sending it again after a lost reply is safe, because it cannot succeed twice.
 func (t *transaction) commit(ctx context.Context) error {
-	ops, bytes := t.operations()
+	bytes := t.loggedBytes()
+	if bytes > wire.FrameBytesMax {
+		return unchanged(errDoesNotFit)
+	}
+	ops := t.operations()
 	for attempt := 1; ; attempt++ {
 		results, err := t.im.Client.Multi(ctx, ops)
 		failed := failedOperation(results)

@@ -67,6 +67,7 @@ func TestMistypedFilesAreRefused(t *testing.T) {
 		"import /var/lib/zookeper":       "there is no file or directory /var/lib/zookeper",
 		"import exprot.json":             "there is no file or directory exprot.json",
 		"import input.txt":               "the input is empty",
+		"import input.txt /app":          "nothing to import: the input is empty",
 		"cli input.txt":                  "write < input.txt",
 		"cli 127.0.0.1 2181 ./input.txt": "write < ./input.txt",
 	} {

@@ -26,7 +26,7 @@ func Of(args []string, logs string) Kind {
 	switch {
 	case namesTwoClusters(args):
 		return Server
-	case logs != "" && len(args) > 0, len(args) == 2 && !IsFile(args[0]), len(args) == 1 && isDirectory(args[0]):
+	case logs != "" && len(args) > 0, len(args) == 2 && !NamesExport(args), len(args) == 1 && isDirectory(args[0]):
 		return Directory
 	}
 	return Export
@@ -50,6 +50,16 @@ func isDirectory(arg string) bool {
 	_, err = files.Find(arg, "")
 	// Unless the directory holds ZooKeeper's files, an argument with a leading slash is taken for the path of a znode.
 	return err == nil || !strings.HasPrefix(arg, "/")
+}
+
+// NamesExport reports whether the first argument is a file to read. Before a target, that can also be a pipe, as from
+// <(git show HEAD:app.json). Alone, a name such as /dev/null is the path of a znode.
+func NamesExport(args []string) bool {
+	if len(args) != 2 {
+		return len(args) == 1 && IsFile(args[0])
+	}
+	info, err := os.Stat(args[0])
+	return err == nil && !info.IsDir()
 }
 
 // IsFile reports whether a path names a regular file.

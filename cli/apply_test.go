@@ -220,6 +220,11 @@ func TestLoginsCountForTheSizeOfATransaction(t *testing.T) {
 	}
 }
 
+func TestImportSaysHowToCreateAMissingParent(t *testing.T) {
+	s := newSite(t, embedded.Start(t))
+	s.refuses("create the parent of the target first", settingsOf("db1", "5432"), "/company/db")
+}
+
 func TestPrune(t *testing.T) {
 	s := newSite(t, embedded.Start(t))
 	s.want(0, settingsOf("db1", "5432")+`{"path":"/old"} {"path":"/old/a"} {"path":"/locks"} {"path":"/locks/idle"} {"path":"/locks/busy"}

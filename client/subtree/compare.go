@@ -34,6 +34,9 @@ func (c *Change) wrapError(err error) error {
 	if c.Delete {
 		return fmt.Errorf("cannot delete %s: %w", c.Path, err)
 	}
+	if c.Create && c.node.Path == "/" && errors.Is(err, client.ErrNoNode) {
+		err = fmt.Errorf("%w; create the parent of the target first, with 'zabkeeper create -p'", err)
+	}
 	return c.node.wrapError(err)
 }
 

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -29,15 +30,19 @@ func TestOneSurvivorOfThree(t *testing.T) {
 	section, _, _ = strings.Cut(section, "\n## ")
 	here := strings.NewReplacer(
 		"$ zabkeeper", processes.Binary,
+		"$ systemctl", "true",
 		"$ ", "",
 		"/var/lib/zabkeeper", all[0].Data,
 		"/backups", w.backups,
 		"--config /etc/zabkeeper/server.toml", "--id 1 --wait 0s")
-	var output string
+	var output, moveAside string
 	for _, line := range pageCommand.FindAllStringSubmatch(section, -1) {
 		if strings.HasPrefix(line[1], "$ ") {
 			output, err = processes.Command("", "sh", "-c", here.Replace(line[1]))
 			require.NoError(t, err)
+			if strings.Contains(line[1], "mkdir saved-") {
+				moveAside = here.Replace(line[1])
+			}
 			continue
 		}
 		shown := variableText.ReplaceAllString(regexp.QuoteMeta(line[1]), `\S+`)
@@ -46,4 +51,13 @@ func TestOneSurvivorOfThree(t *testing.T) {
 	w.start(all...)
 	w.cluster.AwaitServing(all...)
 	require.Equal(t, w.history.tree(), w.treeAt(all[2]))
+
+	// In a later recovery, the same line must not mix the data with that of the first one.
+	w.kill(all...)
+	_, err = processes.Command("", "sh", "-c", moveAside)
+	require.Error(t, err)
+	for _, copy := range []string{all[0].Data, filepath.Join(all[0].Data, "saved-1")} {
+		_, err = processes.Command("", processes.Binary, "backup", "verify", copy)
+		require.NoError(t, err)
+	}
 }

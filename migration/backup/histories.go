@@ -82,7 +82,11 @@ func (k *Kept) continues(other *Kept) bool {
 
 // divergesFrom reports whether two backups of a cluster are known to have different histories.
 func (k *Kept) divergesFrom(other *Kept) bool {
-	return slices.Contains(k.lacks, other.name) || slices.Contains(other.lacks, k.name) || reuseAnEpoch(k.has, other.has)
+	if slices.Contains(k.lacks, other.name) || slices.Contains(other.lacks, k.name) {
+		return true
+	}
+	// Earlier records prove nothing, because a restore of the other history may have followed them.
+	return reuseAnEpoch([]lineage.Record{k.last()}, []lineage.Record{other.last()})
 }
 
 // reuseAnEpoch reports whether two lists of records have different ids for one epoch.

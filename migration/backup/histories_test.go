@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/lineage"
 	"github.com/zabkeeper/zabkeeper/tree"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -50,6 +51,14 @@ func (h *history) elect(id lineage.ID) *history {
 		return h
 	}
 	return h.transaction(lineage.Identify(h.newest().Tree, epoch, id))
+}
+
+// restore notes in the list of epochs that the tree was replaced by that of another history.
+func (h *history) restore(source *history) *history {
+	list := lineage.Read(h.newest().Tree)
+	list.Replaced, list.Source = h.Applied(), source.newest().TreeHistory()
+	set := wire.SetDataRequest{Path: []byte(lineage.Path), Data: list.Bytes(), Version: -1}
+	return h.transaction(wire.AppendMultiEnd(set.Append(wire.AppendMultiOp(nil, wire.OpSetData))))
 }
 
 // job makes backups as 'backup create' does, each a minute after the last.
@@ -107,6 +116,31 @@ func TestLastBackupBeforeARollbackStays(t *testing.T) {
 		j.historiesAre(again, ahead, lost)
 		require.NoError(t, errors.Join(f.Remove(t.Context(), lost), f.Remove(t.Context(), ahead)))
 		j.historiesAre()
+	})
+}
+
+func TestRestoreOfTheOldHistoryLeavesOne(t *testing.T) {
+	for _, writes := range []int{1, 9} { // either history may have the higher zxid
+		t.Run(fmt.Sprint(writes), func(t *testing.T) {
+			inFolders(t, func(t *testing.T, f *Folder, h *history) {
+				j, common := newJob(t, f, h)
+				lost, rolledBack := common.elect(2).writes(5), common.elect(3).writes(writes)
+				before, after := j.backUp(lost), j.backUp(rolledBack)
+				j.historiesAre(after, before)
+				j.backUp(rolledBack.elect(4).restore(lost))
+				j.historiesAre()
+			})
+		})
+	}
+}
+
+// A backup that was out of the folder for a while is not named in the later ones.
+func TestReturnedBackupIsAnotherHistory(t *testing.T) {
+	inFolders(t, func(t *testing.T, f *Folder, h *history) {
+		j, common := newJob(t, f, h)
+		lost := j.admitted(common.elect(2).writes(5))
+		after := j.backUp(common.elect(3).writes(9))
+		j.historiesAre(after, mustAdd(t, f, lost))
 	})
 }
 

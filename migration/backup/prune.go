@@ -14,15 +14,6 @@ import (
 // proof file at least every proofInterval.
 const abandonedAfter = 10 * time.Minute
 
-// Prune is PruneAfter for the newest backup.
-func (f *Folder) Prune(ctx context.Context, keep int) (deleted []Kept, err error) {
-	list, err := f.List(ctx)
-	if err != nil || len(list) == 0 {
-		return nil, err
-	}
-	return f.PruneAfter(ctx, list[0], keep)
-}
-
 // PruneAfter deletes old backups after the given backup was added. It deletes the oldest backups of the same cluster,
 // until only 'keep' of them are left or a deletion fails. It returns the backups that it has deleted, even with an
 // error.

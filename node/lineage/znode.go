@@ -1,12 +1,13 @@
 package lineage
 
 import (
+	"slices"
+
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
-	"slices"
 )
 
 // Path is the znode with the List. It is below /zookeeper/config, so copies of the tree leave it out.

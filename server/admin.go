@@ -50,6 +50,8 @@ func (p *Plan) serveAdmin(port *httpPort, n *node.Node) error {
 		Others:   others,
 		Commands: c.Admin.Commands,
 		Write:    c.Admin.Write,
+
+		FrameBytesMax: c.FrameBytesMax,
 	})
 	mux := http.NewServeMux()
 	served := "serving admin commands"

@@ -2,8 +2,6 @@ package shell
 
 import (
 	"context"
-	"crypto/sha1" //nolint:gosec // only its size
-	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
 func aclCommands() []*command {
@@ -71,20 +70,12 @@ func runSetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 	return withStat(in, "", map[string]any{"path": in.args[0]}, stat), err
 }
 
-// lacksHash reports whether an ACL entry with the scheme "digest" has something other than a password's hash after the
-// user name.
-func lacksHash(a client.ACL) bool {
-	_, hash, _ := strings.Cut(a.ID.ID, ":")
-	decoded, err := base64.StdEncoding.DecodeString(hash)
-	return a.ID.Scheme == "digest" && (err != nil || len(decoded) < sha1.Size)
-}
-
 // findPlainPassword returns an entry that has a plain password instead of a hash, provided that the ACL would lock everyone
 // out. It finds nothing if another entry still lets a client change the ACL.
 func findPlainPassword(list []client.ACL) (_ client.ACL, found bool) {
-	canCorrect := func(a client.ACL) bool { return a.Perms&client.PermAdmin != 0 && !lacksHash(a) }
+	canCorrect := func(a client.ACL) bool { return a.Perms&client.PermAdmin != 0 && !defaultacl.LacksHash(a) }
 	// An entry with only a user name does not count, because the servers refuse it themselves.
-	hasPassword := func(a client.ACL) bool { return lacksHash(a) && strings.Contains(a.ID.ID, ":") }
+	hasPassword := func(a client.ACL) bool { return defaultacl.LacksHash(a) && strings.Contains(a.ID.ID, ":") }
 	i := slices.IndexFunc(list, hasPassword)
 	if i < 0 || slices.ContainsFunc(list, canCorrect) {
 		return client.ACL{}, false
@@ -96,7 +87,7 @@ func findPlainPassword(list []client.ACL) (_ client.ACL, found bool) {
 // access. Scripts get no warning.
 func (sh *shell) warnOfPasswords(list []client.ACL) {
 	for _, a := range list {
-		if !lacksHash(a) || sh.mode == script {
+		if !defaultacl.LacksHash(a) || sh.mode == script {
 			continue
 		}
 		user, _, _ := strings.Cut(a.ID.ID, ":")

@@ -15,6 +15,9 @@ import (
 // ErrLeases means that the participants do not agree on the number of leases.
 var ErrLeases = errors.New("the semaphore has a different number of leases")
 
+// queueSuffix turns the path of a semaphore into that of its queue.
+const queueSuffix = "-" + infixLock
+
 // leaseCountRetention is how long a new semaphore keeps its number of leases even if it is unused. That lets short jobs
 // notice that they disagree on the number, although they never overlap.
 var leaseCountRetention = time.Minute
@@ -65,7 +68,7 @@ func (s *Semaphore) acquire(ctx context.Context, try bool) (held *Held, err erro
 		if err := s.checkLeaseCount(ctx); err != nil {
 			return err
 		}
-		waiter := &contender{Lock: newLock(s.c, s.path+"-"+infixLock, o, allInfixes, infixLock), id: newID()}
+		waiter := &contender{Lock: newLock(s.c, s.path+queueSuffix, o, allInfixes, infixLock), id: newID()}
 		defer func() { cleanUp(ctx, s.c, waiter.leave).awaitBriefly() }()
 		err := waiter.enter(ctx)
 		if err == nil {

@@ -3,12 +3,27 @@ package page
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
+	"path"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
+
+var (
+	errNoHash       = errors.New("a digest entry needs the hash of the password")
+	errNoDefaultACL = errors.New("choose an ACL for the new znode")
+)
+
+// readACL returns a node without its data. A user who has only the permission ADMIN may see that much.
+func readACL(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	acl, s, err := c.GetACL(ctx, r.FormValue("path"))
+	return map[string]any{"acl": formatACL(acl), "stat": describe(&s)}, err
+}
 
 // writeACL replaces the ACL of a node if the ACL still has the given version. The request's body is a list of entries,
 // in the form in which readNode returns them.
@@ -17,18 +32,68 @@ func writeACL(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	if err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, dataMax)).Decode(&entries); err != nil || len(entries) == 0 {
 		return nil, fmt.Errorf("%w: an ACL is a list of at least one entry, such as world:anyone:r", errRequest)
 	}
-	var acl []client.ACL
-	for _, text := range entries {
-		entry, err := wire.ParseACL(text)
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", errRequest, err)
-		}
-		acl = append(acl, entry)
+	acl, err := parseACL(entries)
+	if err != nil {
+		return nil, err
 	}
 	seen, err := seenVersion(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}
 	_, err = c.SetACL(ctx, r.FormValue("path"), acl, seen)
-	return nil, err
+	return nil, outcomeOf(err)
+}
+
+// defaultACL returns the ACL that 'zabkeeper create' would give a new node.
+func defaultACL(ctx context.Context, c *client.Client, znode string) ([]client.ACL, error) {
+	acl, err := defaultacl.New(c, defaultacl.ForData).For(ctx, znode)
+	if errors.As(err, new(*defaultacl.Refusal)) {
+		return nil, fmt.Errorf("%w: %w", errNoDefaultACL, err)
+	}
+	if acl == nil {
+		acl = client.OpenACL()
+	}
+	return acl, err
+}
+
+// describeDefaultACL returns the default ACL for the children of a node.
+func describeDefaultACL(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	acl, err := defaultACL(ctx, c, path.Join(r.FormValue("path"), "child"))
+	return map[string]any{"acl": formatACL(acl)}, err
+}
+
+func formatACL(acl []client.ACL) (entries []string) {
+	for _, entry := range acl {
+		entries = append(entries, entry.String())
+	}
+	return entries
+}
+
+// parseACL parses an ACL that is about to be sent to the server.
+func parseACL(entries []string) (acl []client.ACL, _ error) {
+	for _, text := range entries {
+		entry, err := wire.ParseACL(text)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", errRequest, err)
+		}
+		if err := checkHash(entry); err != nil {
+			return nil, err
+		}
+		acl = append(acl, entry)
+	}
+	return acl, nil
+}
+
+// checkHash refuses an entry that no login matches. Such an entry often has a plain password, which
+// would stay in the servers' logs even if the write failed.
+func checkHash(entry client.ACL) error {
+	if !defaultacl.LacksHash(entry) {
+		return nil
+	}
+	user, _, _ := strings.Cut(entry.ID.ID, ":")
+	if strings.HasSuffix(entry.ID.ID, defaultacl.HiddenDigest) {
+		return fmt.Errorf("%w, but that of %s has an x, which servers show instead of a hash; "+
+			"read the original ACL again with a login that has the permission admin", errNoHash, user)
+	}
+	return fmt.Errorf("%w, but that of %s has none; log in as that user, and choose the scheme auth", errNoHash, user)
 }

@@ -2,6 +2,7 @@ package page
 
 import (
 	"encoding/base64"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -99,7 +100,7 @@ func TestRequests(t *testing.T) {
 
 func TestPageIsReadOnlyByDefault(t *testing.T) {
 	p := newPage(t, false)
-	for _, route := range []string{"PUT node", "DELETE node", "PUT subtree", "DELETE subtree", "GET deletion", "PUT acl"} {
+	for _, route := range []string{"PUT node", "DELETE node", "PUT subtree", "DELETE subtree", "GET deletion", "GET default-acl", "PUT acl"} {
 		method, name, _ := strings.Cut(route, " ")
 		if w := p.ask(t, method, "/api/"+name+"?path=/a&create&version=0", "", ""); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "admin.write") {
 			t.Errorf("%s: %d %s", route, w.Code, w.Body)
@@ -118,21 +119,30 @@ func TestSessionsAreShared(t *testing.T) {
 		t.Errorf("%d sessions for one browser", n)
 	}
 	for i := range sessionsPerHostMax + 2 {
-		login := base64.StdEncoding.EncodeToString([]byte(strings.Repeat("u", i+1) + ":pw"))
-		if w := p.ask(t, "GET", "/api/node?path=/", "digest "+login, ""); (w.Code == http.StatusOK) != (i+1 < sessionsPerHostMax) {
-			t.Errorf("login %d of one address: %d", i+2, w.Code)
+		if w := p.ask(t, "GET", "/api/node?path=/", fmt.Sprint("digest anna:guess", i), ""); w.Code != http.StatusOK {
+			t.Errorf("login %d of one address: %d %s", i+2, w.Code, w.Body)
 		}
 	}
-	for i := len(p.clients.open); i < clientsMax; i++ {
-		p.clients.open[strings.Repeat("x", i)] = nil
-	}
-	if w := p.ask(t, "GET", "/api/node?path=/", "digest "+base64.StdEncoding.EncodeToString([]byte("a:b")), ""); w.Code != http.StatusServiceUnavailable {
-		t.Errorf("one session too many: %d %s", w.Code, w.Body)
-	}
-	for key, e := range p.clients.open {
-		if e == nil {
-			delete(p.clients.open, key)
+	require.Len(t, p.clients.open, sessionsPerHostMax)
+}
+
+// TestLimitsOfSessions: at a limit, the longest idle session ends, but never one that is in use.
+func TestLimitsOfSessions(t *testing.T) {
+	for name, limit := range map[string]int{"one address": sessionsPerHostMax, "many addresses": clientsMax} {
+		c := clients{open: map[string]*entry{}}
+		for i := range limit {
+			e := &entry{host: "own", requests: 1, lastUsed: time.Unix(int64(i), 0), ready: make(chan struct{}), idle: time.NewTimer(time.Hour)}
+			close(e.ready)
+			if limit == clientsMax {
+				e.host = fmt.Sprint(i)
+			}
+			c.open[fmt.Sprint(i)] = e
 		}
+		require.False(t, c.makeRoom("own"), name)
+		c.open["3"].requests, c.open["5"].requests = 0, 0
+		require.True(t, c.makeRoom("own"), name)
+		require.NotContains(t, c.open, "3", name)
+		require.Len(t, c.open, limit-1, name)
 	}
 }
 

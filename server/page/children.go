@@ -14,6 +14,7 @@ const pageLength = 200
 
 type child struct {
 	Name  string `json:"name"`
+	Path  string `json:"path,omitempty"`  // only in a lock, whose participants may be in another folder
 	Stat  *stat  `json:"stat,omitempty"`  // nil unless the client may read the znode
 	Place int    `json:"place,omitempty"` // its position in the queue of a lock, from 1
 	// Participant is the name that a contender for a lock has stored, such as host:pid.

@@ -6,7 +6,9 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,7 +25,7 @@ const (
 
 var (
 	errLogin   = errors.New("log in with digest or sasl, a user and a password")
-	errTooMany = errors.New("too many browsers use this page; try again in a minute")
+	errTooMany = errors.New("too many browsers are waiting for this server; try again")
 )
 
 // clients holds the sessions of browsers by address, certificate and login.
@@ -38,21 +40,44 @@ type entry struct {
 	client *client.Client
 	err    error
 	idle   *time.Timer
+
+	host     string
+	requests int       // that are using the session now
+	lastUsed time.Time // when the last one ended
 }
 
-// get returns the client of a browser. The argument 'authorization' is the HTTP header: either empty, or "SCHEME
-// BASE64", where BASE64 encodes user:password.
-func (c *clients) get(ctx context.Context, b Browser, authorization string) (*client.Client, error) {
-	host := b.Address()
-	key := fmt.Sprintf("%s %x %s", host, sha256.Sum256([]byte(b.Certificate())), authorization)
+// use calls do with the client of a browser. The argument 'authorization' is the HTTP header: either
+// empty, or "SCHEME BASE64", where BASE64 encodes user:password.
+func (c *clients) use(ctx context.Context, b Browser, authorization string, do func(*client.Client) error) error {
+	key := fmt.Sprintf("%s %x %s", b.Address(), sha256.Sum256([]byte(b.Certificate())), authorization)
+	e, err := c.acquire(key, b, authorization)
+	if err != nil {
+		return err
+	}
+	defer c.release(e)
+	select {
+	case <-e.ready:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if e.err != nil {
+		return e.err
+	}
+	return do(e.client)
+}
+
+func (c *clients) acquire(key string, b Browser, authorization string) (*entry, error) {
 	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e := c.open[key]; e != nil && e.hasFailed() {
+		c.remove(key)
+	}
 	e := c.open[key]
 	if e == nil {
-		if len(c.open) >= clientsMax || c.countOf(host) >= sessionsPerHostMax {
-			c.mu.Unlock()
+		if !c.makeRoom(b.Address()) {
 			return nil, errTooMany
 		}
-		e = &entry{ready: make(chan struct{})}
+		e = &entry{ready: make(chan struct{}), host: b.Address()}
 		e.idle = time.AfterFunc(idleTimeout, func() { c.drop(key, e) })
 		c.open[key] = e
 		go func() {
@@ -60,46 +85,59 @@ func (c *clients) get(ctx context.Context, b Browser, authorization string) (*cl
 			close(e.ready)
 		}()
 	}
+	e.requests++
 	e.idle.Reset(idleTimeout)
-	c.mu.Unlock()
-	select {
-	case <-e.ready:
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	return e, nil
+}
+
+func (c *clients) release(e *entry) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e.requests--
+	e.lastUsed = time.Now()
+}
+
+// makeRoom reports whether an address can open another session. At a limit, it closes the longest
+// idle one, whose browser gets a new one with its next request. Refusing instead would lock out all
+// users of a tunnel after a few wrong passwords. The caller must hold c.mu.
+func (c *clients) makeRoom(host string) bool {
+	keys := slices.Collect(maps.Keys(c.open))
+	ofHost := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return c.open[key].host != host })
+	if len(ofHost) >= sessionsPerHostMax {
+		keys = ofHost
+	} else if len(keys) < clientsMax {
+		return true
 	}
-	if e.err != nil || ended(e.client) {
-		c.drop(key, e) // the next request tries again
+	idle := slices.DeleteFunc(keys, func(key string) bool { return c.open[key].requests > 0 })
+	if len(idle) == 0 {
+		return false
 	}
-	return e.client, e.err
+	c.remove(slices.MinFunc(idle, func(a, b string) int { return c.open[a].lastUsed.Compare(c.open[b].lastUsed) }))
+	return true
 }
 
 // check returns an error unless the server answers a browser's requests.
 func (c *clients) check(ctx context.Context, b Browser, authorization string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	session, err := c.get(ctx, b, authorization)
-	if err == nil {
-		_, _, err = session.Exists(ctx, "/")
-	}
+	err := c.use(ctx, b, authorization, func(session *client.Client) error {
+		_, _, err := session.Exists(ctx, "/")
+		return err
+	})
 	if errors.Is(err, client.ErrNoAuth) { // the session works; only the root's ACL denies the read
 		return nil
 	}
 	return err
 }
 
-// countOf returns the number of sessions of an address. The caller must hold c.mu.
-func (c *clients) countOf(host string) (n int) {
-	for key := range c.open {
-		if strings.HasPrefix(key, host+" ") {
-			n++
-		}
-	}
-	return n
+// hasFailed reports whether the session could not be opened, or has ended.
+func (e *entry) hasFailed() bool {
+	return isClosed(e.ready) && (e.err != nil || isClosed(e.client.Done()))
 }
 
-func ended(c *client.Client) bool {
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-c.Done():
+	case <-c:
 		return true
 	default:
 		return false
@@ -150,9 +188,14 @@ func (c *clients) drop(key string, e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open[key] == e {
-		delete(c.open, key)
-		e.end()
+		c.remove(key)
 	}
+}
+
+// remove ends a session. The caller must hold c.mu.
+func (c *clients) remove(key string) {
+	c.open[key].end()
+	delete(c.open, key)
 }
 
 // end closes the session in the background.

@@ -69,8 +69,8 @@ func planDeletion(ctx context.Context, c *client.Client, root string) (*deletion
 	if root == "/" {
 		return nil, fmt.Errorf("%w: the root cannot be deleted", errRequest)
 	}
-	if root == "/zookeeper" {
-		return nil, fmt.Errorf("%w: /zookeeper belongs to the servers, and cannot be deleted", errRequest)
+	if isReserved(root) {
+		return nil, fmt.Errorf("%w: %s belongs to the servers, and cannot be deleted", errRequest, root)
 	}
 	d, sum := &deletion{}, sha256.New()
 	err := c.Walk(ctx, root, deletionMax, func(path string, stat *client.Stat, refusal error) error {
@@ -123,5 +123,5 @@ func deleteSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	if errors.Is(err, client.ErrNotEmpty) || errors.Is(err, client.ErrBadVersion) || errors.Is(err, client.ErrNoNode) {
 		return nil, errStaleDeletion
 	}
-	return nil, err
+	return nil, outcomeOf(err)
 }

@@ -5,15 +5,13 @@ import (
 	"embed"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"net"
 	"net/http"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/client/subtree"
-	"github.com/zabkeeper/zabkeeper/node/auth"
-	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
 //go:embed page
@@ -30,6 +28,8 @@ type Options struct {
 	// Commands is the path of ZooKeeper's admin commands, which return the sessions.
 	Commands string
 	Write    bool // allow changes of nodes
+	// FrameBytesMax is the longest request that this server accepts; 0 means the default.
+	FrameBytesMax int
 }
 
 // Browser is a client of this server that uses HTTP.
@@ -44,13 +44,21 @@ type Page struct {
 	opt     Options
 	mux     *http.ServeMux
 	clients clients
+	// exporting has an element while an export is being read or sent.
+	exporting chan struct{}
 	// actionTimeout is how long an action may take. Tests lengthen it.
 	actionTimeout time.Duration
 }
 
 // New returns a page.
 func New(o Options) *Page {
-	p := &Page{opt: o, mux: http.NewServeMux(), clients: clients{open: map[string]*entry{}}, actionTimeout: requestTimeout}
+	p := &Page{
+		opt:           o,
+		mux:           http.NewServeMux(),
+		clients:       clients{open: map[string]*entry{}},
+		exporting:     make(chan struct{}, 1),
+		actionTimeout: requestTimeout,
+	}
 	static, err := fs.Sub(files, "page")
 	if err != nil { // cannot happen: the directory is embedded
 		static = files
@@ -65,14 +73,16 @@ func New(o Options) *Page {
 	p.mux.HandleFunc("GET /api/node", p.asUser(readNode))
 	p.mux.HandleFunc("GET /api/children", p.asUser(listChildren))
 	p.mux.HandleFunc("GET /api/stat", p.asUser(readStat))
+	p.mux.HandleFunc("GET /api/acl", p.asUser(readACL))
 	p.mux.HandleFunc("GET /api/search", p.asUser(searchNames))
-	p.mux.HandleFunc("GET /api/subtree", p.asUser(exportSubtree))
+	p.mux.HandleFunc("GET /api/subtree", p.oneAtATime(p.insteadOf("export", p.exportSubtree)))
+	p.mux.HandleFunc("GET /api/deletion", p.insteadOf("deleteall", p.ifWritable(describeDeletion)))
+	p.mux.HandleFunc("GET /api/default-acl", p.asUser(p.ifWritable(describeDefaultACL)))
 	// Forms on other sites can send POST requests, but not PUT or DELETE.
 	p.mux.HandleFunc("PUT /api/node", p.asUser(p.ifWritable(writeNode)))
 	p.mux.HandleFunc("DELETE /api/node", p.asUser(p.ifWritable(deleteNode)))
-	p.mux.HandleFunc("PUT /api/subtree", p.asUser(p.ifWritable(importSubtree)))
-	p.mux.HandleFunc("GET /api/deletion", p.asUser(p.ifWritable(describeDeletion)))
-	p.mux.HandleFunc("DELETE /api/subtree", p.asUser(p.ifWritable(deleteSubtree)))
+	p.mux.HandleFunc("PUT /api/subtree", p.insteadOf("import", p.ifWritable(importSubtree)))
+	p.mux.HandleFunc("DELETE /api/subtree", p.insteadOf("deleteall", p.ifWritable(deleteSubtree)))
 	p.mux.HandleFunc("PUT /api/acl", p.asUser(p.ifWritable(writeACL)))
 	return p
 }
@@ -96,19 +106,31 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type action func(ctx context.Context, c *client.Client, r *http.Request) (any, error)
 
 // asUser runs an action as the user who logged in.
-func (p *Page) asUser(do action) http.HandlerFunc {
+func (p *Page) asUser(do action) http.HandlerFunc { return p.handler(do, errSlow) }
+
+// insteadOf is asUser for an action on a subtree, which a command can do without a time limit.
+func (p *Page) insteadOf(command string, do action) http.HandlerFunc {
+	return p.handler(do, fmt.Errorf("%w; for a large subtree, use 'zabkeeper %s'", errSlow, command))
+}
+
+// handler responds with an action's result, or with tooSlow if the time runs out on a working server.
+func (p *Page) handler(do action, tooSlow error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), p.actionTimeout)
 		defer cancel()
-		var c *client.Client
-		var result any
 		b, err := p.opt.Admit(r)
-		if err == nil {
-			c, err = p.clients.get(ctx, b, r.Header.Get("Authorization"))
+		if err != nil {
+			refuse(w, err)
+			return
 		}
-		if err == nil {
+		var result any
+		err = p.clients.use(ctx, b, r.Header.Get("Authorization"), func(c *client.Client) (err error) {
 			result, err = do(ctx, c, r)
-		}
+			if errors.Is(err, context.DeadlineExceeded) && isServing(r.Context(), c) {
+				return tooSlow
+			}
+			return err
+		})
 		if err != nil {
 			refuse(w, err)
 			return
@@ -159,56 +181,4 @@ func (p *Page) ifWritable(do action) action {
 func respond(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(v)
-}
-
-// refuse responds with an error message and the closest HTTP status.
-func refuse(w http.ResponseWriter, err error) {
-	status := http.StatusServiceUnavailable
-	for _, mapping := range []struct {
-		err    error
-		status int
-	}{
-		{client.ErrNoNode, http.StatusNotFound},
-		{client.ErrNoAuth, http.StatusForbidden},
-		{top.ErrNotFound, http.StatusNotFound},
-		{top.ErrNotOperator, http.StatusForbidden},
-		{errReadOnly, http.StatusForbidden},
-		{client.ErrAuthFailed, http.StatusUnauthorized},
-		{client.ErrAuthRequired, http.StatusUnauthorized},
-		{errLogin, http.StatusUnauthorized},
-		{client.ErrBadVersion, http.StatusConflict},
-		{client.ErrNodeReplaced, http.StatusConflict},
-		{subtree.ErrExposure, http.StatusConflict},
-		{client.ErrNodeExists, http.StatusConflict},
-		{client.ErrNotEmpty, http.StatusConflict},
-		{client.ErrNoChildrenForEphemerals, http.StatusConflict},
-		{client.ErrQuotaExceeded, http.StatusConflict},
-		{client.ErrBadArguments, http.StatusBadRequest},
-		{errRequest, http.StatusBadRequest},
-		{subtree.ErrInput, http.StatusBadRequest},
-		{errStale, http.StatusConflict},
-		{errStaleDeletion, http.StatusConflict},
-		{client.ErrInvalidACL, http.StatusBadRequest},
-		{errDeletion, http.StatusRequestEntityTooLarge},
-		{errExport, http.StatusRequestEntityTooLarge},
-		{errImport, http.StatusRequestEntityTooLarge},
-		{client.ErrTooLarge, http.StatusRequestEntityTooLarge},
-	} {
-		if errors.Is(err, mapping.err) {
-			status = mapping.status
-		}
-	}
-	if errors.As(err, new(*auth.RefusalError)) {
-		status = http.StatusForbidden
-	}
-	text := client.Describe(err)
-	if errors.Is(err, client.ErrAuthFailed) {
-		text = "wrong user or password"
-	}
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrConnectionLoss) {
-		text = "this server does not serve clients at the moment: it has no leader or is still catching up"
-	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]string{"error": text})
 }

@@ -5,77 +5,79 @@ import (
 	"context"
 	"errors"
 	"path"
-	"regexp"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/recipes"
 )
 
 // queueMax is the largest number of children among which the page looks for the holders of a lock.
 const queueMax = 10_000
 
-// holdersMax limits the holders that are described one by one. A lock can have any number of readers.
-const holdersMax = 10
+// describedMax limits the participants that are described one by one. A lock can have any number
+// of readers.
+const describedMax = 10
 
-// contenderName matches the znodes in the queue of a lock or an election of package recipes, kazoo, Curator and go-zookeeper. The
-// parts are an ID, a marker for the kind of lock, and a sequence number.
-var contenderName = regexp.MustCompile(`^(.*?)(-lease__lock__|__r?lock__|lock-|latch-|__WRIT__|__READ__)(\d{10}|a\d{19})$`)
-
-// contender is a znode in the queue of a lock.
-type contender struct {
-	name   string
-	id     string
-	marker string
-	number string // sorts like its value
-}
-
-// sharesWith reports whether two contenders can hold a lock together: as readers, or as leases of a semaphore.
-func (c contender) sharesWith(other contender) bool {
-	reads := func(marker string) bool { return marker == "__rlock__" || marker == "__READ__" }
-	return reads(c.marker) && reads(other.marker) || c.marker == "-lease__lock__" && other.marker == c.marker
-}
-
-// lock describes the queue below a znode.
+// lock describes the holders and the queue of a lock, an election or a semaphore.
 type lock struct {
-	Holders []child `json:"holders"` // the first holders, at most holdersMax
+	Holders []child `json:"holders"` // the first ones, at most describedMax
+	// Waiters are the first ones of those that wait in another folder, as a semaphore's do.
+	Waiters []child `json:"waiters"`
 	Holding int     `json:"holding"`
 	Waiting int     `json:"waiting"`
 }
 
 // describeLock finds the holders of the lock at dir, and sets the position of each listed child in the lock's queue. It
-// returns nil if none of the listed children is a contender.
+// returns nil if none of the listed children is a participant.
 func describeLock(ctx context.Context, c *client.Client, dir string, listed []child) (*lock, error) {
-	if !slices.ContainsFunc(listed, isContender) {
+	if !slices.ContainsFunc(listed, mayParticipate) {
 		return nil, nil
 	}
-	names, err := c.Children(ctx, dir)
+	holders, waiters, err := recipes.Participants(ctx, c, dir)
 	if err != nil {
 		return nil, err
 	}
-	queue := queueOf(names)
-	l := &lock{Holding: countHolders(queue), Holders: []child{}}
-	l.Waiting = len(queue) - l.Holding
-	positions := map[string]int{}
-	for i, entry := range queue {
-		positions[entry.name] = i + 1
+	places := map[string]int{}
+	for i, znode := range slices.Concat(holders, waiters) {
+		places[znode] = i + 1
 	}
 	for i := range listed {
-		listed[i].Place = positions[listed[i].Name]
+		if mayParticipate(listed[i]) {
+			listed[i].Place = places[path.Join(dir, listed[i].Name)]
+		}
 	}
-	for i, entry := range queue[:min(l.Holding, holdersMax)] {
-		holder := child{Name: entry.name, Place: i + 1}
-		s, found, err := c.Exists(ctx, path.Join(dir, entry.name))
+	if !slices.ContainsFunc(listed, func(entry child) bool { return entry.Place > 0 }) {
+		return nil, nil
+	}
+	l := &lock{Holding: len(holders), Waiting: len(waiters)}
+	if l.Holders, err = describeFirst(ctx, c, holders, places); err != nil {
+		return nil, err
+	}
+	elsewhere := slices.DeleteFunc(waiters, func(znode string) bool { return path.Dir(znode) == dir })
+	if l.Waiters, err = describeFirst(ctx, c, elsewhere, places); err != nil {
+		return nil, err
+	}
+	return l, nameParticipants(ctx, c, dir, listed, l.Holders, l.Waiters)
+}
+
+// mayParticipate reports whether a child may be ephemeral. A persistent one has at most a participant's name.
+func mayParticipate(c child) bool { return c.Stat == nil || c.Stat.Owner != "" }
+
+func describeFirst(ctx context.Context, c *client.Client, znodes []string, places map[string]int) ([]child, error) {
+	first := []child{}
+	for _, znode := range znodes[:min(len(znodes), describedMax)] {
+		entry := child{Name: path.Base(znode), Path: znode, Place: places[znode]}
+		s, found, err := c.Exists(ctx, znode)
 		if err != nil && !errors.Is(err, client.ErrNoAuth) {
 			return nil, err
 		}
 		if found {
-			holder.Stat = new(describe(&s))
+			entry.Stat = new(describe(&s))
 		}
-		l.Holders = append(l.Holders, holder)
+		first = append(first, entry)
 	}
-	return l, nameParticipants(ctx, c, dir, listed, l.Holders)
+	return first, nil
 }
 
 // participantBytesMax is the longest data of a contender that the page treats as a participant's name.
@@ -88,7 +90,7 @@ func nameParticipants(ctx context.Context, c *client.Client, dir string, lists .
 	for _, list := range lists {
 		for i := range list {
 			if entry := &list[i]; entry.Place > 0 && entry.Stat != nil && entry.Stat.Length <= participantBytesMax {
-				reads.Get(path.Join(dir, entry.Name))
+				reads.Get(cmp.Or(entry.Path, path.Join(dir, entry.Name)))
 				contenders = append(contenders, entry)
 			}
 		}
@@ -103,35 +105,4 @@ func nameParticipants(ctx context.Context, c *client.Client, dir string, lists .
 		}
 	}
 	return err
-}
-
-func isContender(c child) bool {
-	return (c.Stat == nil || c.Stat.Owner != "") && contenderName.MatchString(c.Name)
-}
-
-// queueOf returns the contenders among the given names, in the order of their sequence numbers. A participant from
-// package recipes has several znodes with the same ID if it also queues in Curator's format. It counts only once.
-func queueOf(names []string) []contender {
-	var queue []contender
-	for _, name := range names {
-		if parts := contenderName.FindStringSubmatch(name); parts != nil {
-			queue = append(queue, contender{name: name, id: parts[1], marker: parts[2], number: parts[3]})
-		}
-	}
-	slices.SortFunc(queue, func(a, b contender) int { return cmp.Compare(a.number, b.number) })
-	return slices.CompactFunc(queue, func(a, b contender) bool { return a.id == b.id && isRecipeID(a.id) })
-}
-
-// isRecipeID reports whether an ID is a random one of package recipes. Other libraries may give all contenders the same prefix.
-func isRecipeID(id string) bool {
-	return len(id) == 32 && strings.Trim(id, "0123456789abcdef") == ""
-}
-
-func countHolders(queue []contender) int {
-	for i, entry := range queue {
-		if i > 0 && !entry.sharesWith(queue[0]) {
-			return i
-		}
-	}
-	return len(queue)
 }

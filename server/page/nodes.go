@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -48,6 +49,13 @@ type node struct {
 	Stat stat     `json:"stat"`
 	ACL  []string `json:"acl"`
 	kind
+	// Reserved is set for the znodes that no client can delete.
+	Reserved bool `json:"reserved,omitempty"`
+}
+
+// isReserved reports whether a znode belongs to the servers.
+func isReserved(path string) bool {
+	return slices.Contains([]string{"/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"}, path)
 }
 
 func readNode(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
@@ -56,14 +64,12 @@ func readNode(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	n := node{Data: data, Stat: describe(&s)}
+	n := node{Data: data, Stat: describe(&s), Reserved: isReserved(path)}
 	if n.kind, err = kindOf(ctx, c, path); err != nil {
 		return nil, err
 	}
 	acl, _, err := c.GetACL(ctx, path)
-	for _, a := range acl {
-		n.ACL = append(n.ACL, a.String())
-	}
+	n.ACL = formatACL(acl)
 	return n, err
 }
 
@@ -84,8 +90,8 @@ func seenVersion(ctx context.Context, c *client.Client, r *http.Request) (int32,
 	if err != nil || r.FormValue("czxid") == "" {
 		return seen, err
 	}
-	now, exists, err := c.Exists(ctx, r.FormValue("path"))
-	if exists && describe(&now).Czxid != r.FormValue("czxid") {
+	_, now, err := c.GetACL(ctx, r.FormValue("path")) // unlike Exists, this also works with only ADMIN
+	if err == nil && describe(&now).Czxid != r.FormValue("czxid") {
 		return 0, client.ErrNodeReplaced
 	}
 	return seen, err
@@ -107,19 +113,35 @@ func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, err
 		return nil, client.ErrTooLarge
 	}
 	if create {
-		_, err := c.Create(ctx, path, data, client.CreateOptions{})
-		// Replace the client library's error, whose advice is meant for Go programs.
-		if errors.Is(err, client.ErrNoNode) {
-			err = &client.OpError{Op: "create below", Path: wire.Parent(path), Err: client.ErrNoNode}
-		}
-		return nil, err
+		return nil, createNode(ctx, c, path, data, r.URL.Query()["acl"])
 	}
 	seen, err := seenVersion(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}
 	_, err = c.Set(ctx, path, data, seen)
-	return nil, err
+	return nil, outcomeOf(err)
+}
+
+// createNode gives the new node the default ACL if there are no entries.
+func createNode(ctx context.Context, c *client.Client, path string, data []byte, entries []string) error {
+	acl, err := parseACL(entries)
+	if len(entries) == 0 {
+		acl, err = defaultACL(ctx, c, path)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = c.Create(ctx, path, data, client.CreateOptions{ACL: acl})
+	// Replace the client library's error, whose advice is meant for Go programs.
+	if errors.Is(err, client.ErrNoNode) {
+		return missingParent(path)
+	}
+	return outcomeOf(err)
+}
+
+func missingParent(path string) error {
+	return &client.OpError{Op: "create below", Path: wire.Parent(path), Err: client.ErrNoNode}
 }
 
 func deleteNode(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
@@ -127,5 +149,5 @@ func deleteNode(ctx context.Context, c *client.Client, r *http.Request) (any, er
 	if err != nil {
 		return nil, err
 	}
-	return nil, c.Delete(ctx, r.FormValue("path"), seen)
+	return nil, outcomeOf(c.Delete(ctx, r.FormValue("path"), seen))
 }

@@ -75,7 +75,7 @@ func lockHolder(page *visit, session *client.Client) {
 	page.open("#/tree/locks/backup")
 	page.awaitText(fmt.Sprintf("Lock held by web1:4120, session %#x; 2 waiting", holder.SessionID()))
 	marks := page.run(`[...document.querySelectorAll('.children .mono + *')].map(e => e.innerText).join()`)
-	if marks != "holder,waits (1),waits (2)" {
+	if marks != "holder,waits (1),waits (2),ephemeral" { // the last one is the holder's znode for Curator
 		page.Errorf("the queue is %q", marks)
 	}
 	page.screenshot("lock", 1280, 560, "light")

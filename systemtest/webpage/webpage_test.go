@@ -30,9 +30,10 @@ func TestMain(m *testing.M) {
 // visit is a page in a browser, and the cluster that it shows.
 type visit struct {
 	*testing.T
-	browser *Browser
-	cluster *processes.Cluster
-	address string // of the page
+	browser   *Browser
+	cluster   *processes.Cluster
+	address   string   // of the page
+	addresses []string // of all servers' pages
 }
 
 func newVisit(t *testing.T, write bool, change ...func([]processes.Spec)) *visit {
@@ -42,11 +43,10 @@ func newVisit(t *testing.T, write bool, change ...func([]processes.Spec)) *visit
 	page := &visit{T: t}
 	for i, port := range processes.FreePorts(t, len(specs)) {
 		address := fmt.Sprintf("127.0.0.1:%d", port)
-		if i == 0 {
-			page.address = "http://" + address + "/"
-		}
+		page.addresses = append(page.addresses, "http://"+address+"/")
 		specs[i].Settings = superUser + fmt.Sprintf("[admin]\naddress = %q\nwrite = %v\n", address, write)
 	}
+	page.address = page.addresses[0]
 	for _, f := range change {
 		f(specs)
 	}
@@ -127,7 +127,7 @@ func element(selector string) string { return fmt.Sprintf("document.querySelecto
 // click presses the button or link with this text.
 func (v *visit) click(text string) {
 	v.Helper()
-	const target = `[...document.querySelectorAll('button, a')].find(e => e.checkVisibility() && e.innerText.startsWith(%q))`
+	const target = `[...document.querySelectorAll('button, a')].find(e => e.checkVisibility() && !e.disabled && e.innerText.startsWith(%q))`
 	v.act(fmt.Sprintf(target, text), "e.click()")
 }
 
@@ -263,12 +263,7 @@ func exportAndImport(page *visit, session *client.Client) {
 
 	page.open("#/tree/production")
 	page.awaitText("1 child")
-	script := fmt.Sprintf(`
-		const chosen = new DataTransfer()
-		chosen.items.add(new File([%q], 'staging.json'))
-		e.files = chosen.files
-		e.dispatchEvent(new Event('change'))`, strings.Replace(string(exported), "billing:4.2", "billing:4.3", 1))
-	choose := func() { page.act(element("input[type=file]"), script) }
+	choose := func() { page.chooseFile(strings.Replace(string(exported), "billing:4.2", "billing:4.3", 1)) }
 	choose()
 	page.awaitText("+ image: billing:4.3")
 	page.awaitText("− image: billing:4.2")

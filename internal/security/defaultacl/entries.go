@@ -1,6 +1,8 @@
 package defaultacl
 
 import (
+	"crypto/sha1"
+	"encoding/base64"
 	"slices"
 	"strings"
 
@@ -45,6 +47,14 @@ func HidesDigests(acl []wire.ACL) (hidden bool) {
 		hidden = true
 	}
 	return hidden && EveryonesPerms(acl)&wire.PermAdmin == 0
+}
+
+// LacksHash reports whether an entry with the scheme "digest" has something other than a password's
+// hash after the user name.
+func LacksHash(entry wire.ACL) bool {
+	_, hash, _ := strings.Cut(entry.ID.ID, ":")
+	decoded, err := base64.StdEncoding.DecodeString(hash)
+	return entry.ID.Scheme == "digest" && (err != nil || len(decoded) < sha1.Size)
 }
 
 // lasting returns the entries of a znode's ACL that its children get.

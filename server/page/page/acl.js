@@ -1,6 +1,10 @@
 // The ACL of a node: shown in words, and edited as a list with a box for each permission.
-import { asks, el, reload, spelled, stored, trouble, unspelled } from './elements.js'
-import { api } from './server.js'
+import { asks, el, spelled, stored, trouble, unspelled } from './elements.js'
+import { closeForm, openForm } from './memory.js'
+import { poll } from './server.js'
+import { write } from './writing.js'
+
+export const openACL = ['world:anyone:cdrwa']
 
 const permissions = { c: 'create', d: 'delete', r: 'read', w: 'write', a: 'admin' }
 
@@ -25,39 +29,58 @@ export function aclButton(card, path, node) {
   button.addEventListener('click', () => {
     const acl = node.acl ?? []
     if (acl.some(entry => /[\n\ufffd]/.test(entry))) return trouble("This ACL has characters that a field cannot hold. Use setAcl in 'zabkeeper cli'.")
-    card.replaceChildren(editor(path, acl, node.stat))
-    card.querySelector('select').focus()
+    showEditor(card, path, acl, node.stat)
   })
   return button
 }
 
-function editor(path, before, { acl_version: version, czxid }) {
-  const rows = el('div', { className: 'cards' }, ...before.map(entry => row(parse(entry))))
-  const add = el('button', { type: 'button' }, 'Add an entry')
-  const cancel = el('button', { type: 'button' }, 'Cancel')
-  const form = el('form', { className: 'edit cards' },
-    el('div', { className: 'bar' }, el('h2', {}, 'ACL of ', stored(path)), cancel, el('button', { className: 'main' }, 'Save')), rows, el('div', {}, add),
-    el('p', { className: 'soft' }, 'An ACL applies to this znode only. Create and delete are about its children, and admin is about the ACL itself.'))
+// aclEditor makes a row for each entry, and a button that adds one.
+export function aclEditor(acl) {
+  const rows = el('div', { className: 'cards' })
+  const add = el('button', { type: 'button', className: 'repeats' }, 'Add an entry')
+  const show = entries => rows.replaceChildren(...entries.map(entry => row(parse(entry))))
   add.addEventListener('click', () => {
     rows.append(row({ scheme: 'auth', id: '', letters: 'cdrwa' }))
     rows.lastChild.querySelector('select').focus()
   })
-  cancel.addEventListener('click', reload)
-  form.addEventListener('submit', event => {
-    event.preventDefault()
-    const after = [...rows.children].map(entryOf)
-    if (!after.length) return trouble('An ACL needs at least one entry.')
-    if (after.join('\n') === before.join('\n')) return reload()
-    confirm(path, before, after, () => api('PUT', 'acl', { path, version, czxid }, JSON.stringify(after)).then(reload, e => trouble(explain(e))))
-  })
-  return form
+  show(acl)
+  return { element: el('div', { className: 'cards' }, rows, el('div', {}, add)), show, entries: () => [...rows.children].map(entryOf) }
 }
 
-function explain(error) {
-  if (error.status === 409) return 'Another client has changed this ACL since you read it. Cancel shows what it is now.'
-  if (error.status === 403) return 'Permission denied. Log in as a user who has the permission admin on this znode.'
-  if (error.status === 400) return `${error.message}. Check each id against its scheme; the scheme auth needs a login.`
-  return error.message
+// showEditor saves only over the version that the user has seen, whose stat is 'seen'.
+function showEditor(card, path, before, seen) {
+  const acl = aclEditor(before)
+  const cancel = el('button', { type: 'button' }, 'Cancel')
+  const conflict = el('div', { className: 'cards', hidden: true })
+  const form = el('form', { className: 'edit cards' },
+    el('div', { className: 'bar' }, el('h2', {}, 'ACL of ', stored(path)), cancel, el('button', { className: 'main' }, 'Save')), acl.element, conflict,
+    el('p', { className: 'soft' }, 'An ACL applies to this znode only. Create and delete are about its children, and admin is about the ACL itself.'))
+  const isChanged = () => acl.entries().join('\n') !== before.join('\n')
+  const close = () => closeForm(path, form)
+  async function explain(error) {
+    if (/permission denied$/.test(error.message)) return 'Permission denied. Log in as a user who has the permission admin on this znode.'
+    if (/invalid ACL$/.test(error.message)) return `${error.message}. Check each id against its scheme; the scheme auth needs a login.`
+    const now = error.status === 409 && await poll('acl', { path }).catch(() => null)
+    if (!now || now.stat.acl_version === seen.acl_version && now.stat.czxid === seen.czxid) return error.message
+    before = now.acl
+    seen = now.stat
+    conflict.hidden = false
+    conflict.replaceChildren(el('p', { className: 'caution', role: 'alert' }, 'Another client has changed this ACL since you read it. ',
+      'Its version is below. Save replaces it with yours, and Cancel keeps it.'), describeACL(before))
+    return form.isConnected ? '' : 'not saved, because another client has changed this ACL; your entries are still there'
+  }
+  cancel.addEventListener('click', close)
+  form.addEventListener('submit', event => {
+    event.preventDefault()
+    const after = acl.entries()
+    if (!after.length) return trouble('An ACL needs at least one entry.')
+    if (!isChanged()) return close()
+    const parameters = { path, version: seen.acl_version, czxid: seen.czxid }
+    confirmACL({ question: 'Change this ACL?', answer: 'Change the ACL', path, before, after, warning: lockoutWarning(before, after) },
+      () => write(form, { what: 'acl', parameters, body: JSON.stringify(after), done: close, explain }))
+  })
+  openForm(card, path, form, isChanged)
+  form.querySelector('select')?.focus()
 }
 
 function row({ scheme, id, letters }) {
@@ -86,23 +109,31 @@ function entryOf(row) {
   return `${row.querySelector('select').value}:${unspelled(row.querySelector('input').value)}:${letters}`
 }
 
-function confirm(path, before, after, agreed) {
+export function confirmACL({ question, answer, path, before, after, warning }, agreed) {
   trouble('')
   const dialog = asks('permit', agreed)
   const line = (mark, className) => entry => el('div', { className }, `${mark} `, ...describeEntry(entry))
+  dialog.querySelector('h2').textContent = question
+  dialog.querySelector('.main').textContent = answer
   dialog.querySelector('p').replaceChildren(stored(path))
   dialog.querySelector('pre').replaceChildren(...before.filter(entry => after.includes(entry)).map(line(' ', '')),
     ...before.filter(entry => !after.includes(entry)).map(line('−', 'old')),
     ...after.filter(entry => !before.includes(entry)).map(line('+', 'new')))
-  const warning = caution(before, after)
   Object.assign(dialog.querySelector('.caution'), { textContent: warning, hidden: !warning })
 }
 
-// caution warns of a change that its author may be unable to undo.
-function caution(before, after) {
-  const admins = acl => acl.map(parse).filter(entry => entry.letters.includes('a')).map(entry => `${entry.scheme}:${entry.id}`)
-  const left = admins(after)
-  if (!left.length) return 'No entry has the permission admin. Only the super user could change this ACL again.'
-  if (left.includes('auth:') || left.includes('world:anyone') || admins(before).every(id => left.includes(id))) return ''
-  return 'An entry loses the permission admin. If you are none of the remaining ones, you cannot undo this.'
+// lockoutWarning warns of a change after which its author may be unable to read the znode, or to undo the change. Only the servers know
+// which entries match the user, so it warns whenever one that could have matched loses such a permission.
+export function lockoutWarning(before, after) {
+  const holders = (acl, letter) => acl.map(parse).filter(entry => entry.letters.includes(letter)).map(entry => `${entry.scheme}:${entry.id}`)
+  function warning(letter, ifNone, ifOthers) {
+    const left = holders(after, letter)
+    if (!left.length) return `No entry has the permission ${permissions[letter]}. ${ifNone}`
+    if (left.includes('auth:') || left.includes('world:anyone') || holders(before, letter).every(id => left.includes(id))) return ''
+    return `An entry loses the permission ${permissions[letter]}. If you are none of the remaining ones, ${ifOthers}`
+  }
+  return [
+    warning('a', 'Only the super user could change this ACL again.', 'you cannot undo this.'),
+    warning('r', 'Only the super user could see the data and the children.', 'you cannot see the data and the children.'),
+  ].filter(Boolean).join(' ')
 }

@@ -1,26 +1,31 @@
 // The list of a znode's children, with the holders of a lock, and the search below it.
-import { el, renew, stored, trouble } from './elements.js'
+import { el, renew, stored } from './elements.js'
+import { stale } from './loading.js'
+import { remembered } from './memory.js'
 import { number, plural } from './numbers.js'
 import { join, parent } from './paths.js'
-import { api, link, poll } from './server.js'
+import { api, changes, link, poll } from './server.js'
 
 // unfolded has the paths whose children are shown below them, the oldest first. It outlasts a change of the view.
 const unfolded = new Set()
 const unfoldedMax = 30 // each costs a request at every update
 
-// showChildren fills a card with the children of path, and returns a function that brings them up to date.
+// The state of a list outlasts the view, too. While it is a search, its last result is kept, which is too costly to repeat.
+const stateOf = remembered(() => ({ text: '', pages: 1, isSearch: false, result: null, top: 0 }))
+
+// showChildren returns a function that fills a card with the children of path, and brings them up to date.
 // A node may have a million children: they come in pages, and by the beginning of their names.
-export async function showChildren(card, path, shown) {
+export function showChildren(card, path, shown, left) {
+  const state = stateOf(path)
   const title = el('h2', {}, 'In ' + path)
-  const find = el('input', { placeholder: 'Name', ariaLabel: 'Names that begin with', required: true, spellcheck: false })
+  const find = el('input', { value: state.text, placeholder: 'Name', ariaLabel: 'Names that begin with', required: true, spellcheck: false })
   const form = el('form', { className: 'path' }, find, el('button', { title: `Search all levels below ${path}` }, 'Search'))
   const note = el('p', { className: 'note' })
   const rows = el('ul', { className: 'children' })
-  const more = el('button', { type: 'button', hidden: true }, 'Show more')
+  const more = el('button', { type: 'button', className: 'repeats', hidden: true }, 'Show more')
+  const up = shown === '/' ? '' : el('li', {}, el('a', { href: link(parent(shown)) }, '↑ ' + parent(shown)))
   const pagesOf = pageReader(path)
   const branchReaders = new Map()
-  let pages = 1
-  let searched = false // the rows are the results of a search, which is too costly to repeat
   let latest = 0 // only the answer to the latest request is shown
 
   function show(sentence, items, hasMore) {
@@ -30,16 +35,43 @@ export async function showChildren(card, path, shown) {
     renew(rows, items)
     more.hidden = !hasMore
     if (focused) ([...rows.querySelectorAll('a')].find(a => a.href === focused) ?? document.getElementById('view')).focus({ preventScroll: true })
+    if (rows.parentElement) return
+    card.replaceChildren(el('div', { className: 'bar' }, title), form, note, el('ul', { className: 'children' }, up), rows, more)
+    card.scrollTop = state.top
   }
   async function load() {
-    if (searched) return
-    const mine = ++latest
-    const list = await pagesOf(find.value, pages)
-    const items = await rowsOf(path, list, find.value)
+    try {
+      await (state.isSearch ? loadMatches : loadChildren)(++latest)
+    } catch (e) {
+      if (e.status !== 403 && (e.status !== 404 || path === shown)) throw e
+      show([e.status === 403 ? 'You may not list these znodes.' : 'This parent does not exist.'], [], false)
+    }
+  }
+  async function loadChildren(mine) {
+    const prefix = state.text
+    const list = await pagesOf(prefix, state.pages)
+    list.children.unshift(...await shownIfUnlisted(list, prefix))
+    const items = await rowsOf(path, list, prefix)
     if (mine !== latest) return
     if (path === shown) title.textContent = plural(list.count, 'child', 'children')
-    if (!items.length && find.value) items.push(el('li', { className: 'soft' }, 'No child begins with this. Search looks further.'))
+    if (!items.length && prefix) items.push(el('li', { className: 'soft' }, 'No child begins with this. Search looks further.'))
     show(describeLock(list.lock), items, list.more)
+  }
+  // The znode that the view shows may belong to a later page.
+  async function shownIfUnlisted(list, prefix) {
+    const name = shown.slice(shown.lastIndexOf('/') + 1)
+    const isShown = child => child.name === name
+    if (path === shown || !list.more || !name.startsWith(prefix) || list.children.some(isShown)) return []
+    return (await poll('children', { path, prefix: name })).children.filter(isShown)
+  }
+  async function loadMatches(mine) {
+    if (state.result?.changes !== changes) state.result = { changes, found: api('GET', 'search', { path, name: state.text }) }
+    const { result } = state
+    const found = await result.found.catch(e => {
+      if (state.result === result) state.result = null
+      throw e
+    })
+    if (mine === latest) show([describeSearch(found)], found.matches.map(match => row(path, match, shown)), false)
   }
   const rowsOf = (dir, list, prefix) => Promise.all(inOrder(list, prefix).map(async child => {
     const item = row(dir, child, shown, list.lock)
@@ -59,17 +91,12 @@ export async function showChildren(card, path, shown) {
       return el('ul', {}, el('li', { className: 'soft' }, e.message))
     }
   }
-  async function search() {
-    const mine = ++latest
-    searched = true
-    const found = await api('GET', 'search', { path, name: find.value })
-    if (mine === latest) show([describeSearch(found)], found.matches.map(match => row(path, match, shown)), false)
-  }
-  const failed = e => trouble(e.message)
+  const failed = e => { if (!left.aborted) stale(e.message) }
   more.addEventListener('click', () => {
-    const before = rows.children.length
-    pages++
-    load().then(() => rows.children[before]?.querySelector('a').focus(), failed) // the button may disappear
+    const links = () => [...rows.querySelectorAll('a')]
+    const before = new Set(links().map(a => a.href))
+    state.pages++
+    load().then(() => links().find(a => !before.has(a.href))?.focus(), failed) // the button may disappear
   })
   rows.addEventListener('click', event => { // not on the buttons, which an update replaces
     const dir = event.target.closest('.toggle')?.value
@@ -79,17 +106,17 @@ export async function showChildren(card, path, shown) {
     load().then(() => [...rows.querySelectorAll('.toggle')].find(button => button.value === dir)?.focus({ preventScroll: true }), failed)
   })
   find.addEventListener('input', () => {
-    pages = 1
-    searched = false
+    Object.assign(state, { text: find.value, pages: 1, isSearch: false })
     load().catch(failed)
   })
   form.addEventListener('submit', event => {
     event.preventDefault()
-    search().catch(failed)
+    Object.assign(state, { text: find.value, isSearch: true, result: null })
+    load().catch(failed)
   })
-  const up = shown === '/' ? '' : el('li', {}, el('a', { href: link(parent(shown)) }, '↑ ' + parent(shown)))
-  await load().catch(failed)
-  card.replaceChildren(el('div', { className: 'bar' }, title), form, note, el('ul', { className: 'children' }, up), rows, more)
+  left.addEventListener('abort', () => {
+    if (rows.isConnected) state.top = card.scrollTop
+  })
   return load
 }
 
@@ -113,9 +140,10 @@ function pageReader(path) {
   }
 }
 
-// inOrder puts the queue of a lock first, in its order. The holders are listed even if their names belong to a later page.
+// inOrder puts the queue of a lock first, in its order. Its first participants are listed even if they belong to a later page or another folder.
 function inOrder({ children, lock }, prefix) {
-  const unlisted = (lock?.holders ?? []).filter(holder => holder.name.startsWith(prefix) && !children.some(child => child.name === holder.name))
+  const unlisted = [...lock?.holders ?? [], ...lock?.waiters ?? []]
+    .filter(first => first.name.startsWith(prefix) && !children.some(child => child.place === first.place))
   const place = child => child.place ?? Number.MAX_SAFE_INTEGER
   return [...unlisted, ...children].sort((a, b) => place(a) - place(b))
 }
@@ -135,7 +163,7 @@ function describeSearch({ matches, visited, stopped, unreadable }) {
 }
 
 function row(path, child, shown, lock) {
-  const to = join(path, child.name)
+  const to = child.path ?? join(path, child.name)
   const holds = child.place <= lock?.holding
   const about = holds ? el('span', { className: 'badge ok' }, 'holder') : el('span', { className: 'soft' }, describeChild(child, lock))
   const name = stored(child.participant ?? child.name)
@@ -144,10 +172,10 @@ function row(path, child, shown, lock) {
 }
 
 const toggle = (path, name) =>
-  el('button', { type: 'button', className: 'toggle', value: path, ariaLabel: `Children of ${name}`, ariaExpanded: unfolded.has(path) })
+  el('button', { type: 'button', className: 'toggle repeats', value: path, ariaLabel: `Children of ${name}`, ariaExpanded: unfolded.has(path) })
 
 function describeChild({ stat, place, container, ttl_ms: ttl }, lock) {
-  if (place) return `waits (${number(place - lock.holding)})`
+  if (place && lock) return `waits (${number(place - lock.holding)})`
   if (!stat) return 'no access'
   const kind = stat.owner ? 'ephemeral' : container ? 'container' : ttl ? 'TTL' : ''
   return [kind, stat.children ? number(stat.children) : ''].filter(Boolean).join(', ')

@@ -2,6 +2,7 @@
 import { el, renew, table } from './elements.js'
 import { fullest, gauge, percent, tiles } from './figures.js'
 import { follow, levels } from './health.js'
+import { restorePosition } from './memory.js'
 import { duration, number } from './numbers.js'
 
 export function showCluster(view, _, left) {
@@ -11,6 +12,7 @@ export function showCluster(view, _, left) {
     const parts = [banner(verdict, servers ? leadership(servers, leader) : verdict.note)]
     if (servers) parts.push(tiles(servers, leader, verdict), serverCard(servers, leader, verdict))
     renew(view, parts)
+    restorePosition()
   }, left)
 }
 
@@ -47,12 +49,18 @@ function subject(findings) {
 // finding shows the findings of one code, with their next step once. Servers with the same evidence share a line.
 function finding(all) {
   const { code, severity, next, guide } = all[0]
-  const evidence = [...Map.groupBy(all, f => f.evidence)].flatMap(([text, same]) => [el('dt', {}, subject(same)), el('dd', {}, sentence(text))])
-  const step = next.split(/'(\S[^']*)'(?!\w)/).map((part, i) => i % 2 ? el('code', {}, part) : part)
+  const evidence = [...Map.groupBy(all, f => f.evidence)].flatMap(([text, same]) => [el('dt', {}, subject(same)), el('dd', {}, ...withLinks(sentence(text), guide))])
+  const step = next.split(/'(\S[^']*)'(?!\w)/).flatMap((part, i) => i % 2 ? el('code', {}, part) : withLinks(part, guide))
   return el('article', { className: 'finding' }, el('div', {}, el('code', { className: 'badge ' + severity }, code)),
     el('dl', {}, ...evidence, el('dt', {}, 'Next step'),
-      el('dd', { className: 'next' }, ...step, ' ', el('a', { href: guide, target: '_blank', rel: 'noreferrer' }, 'Manual ↗'))))
+      el('dd', { className: 'next' }, ...step, ' ', manualLink(guide, 'Manual ↗'))))
 }
+
+const manualLink = (href, text) => el('a', { href, target: '_blank', rel: 'noreferrer' }, text)
+
+// withLinks links the pages of the manual that a text names. The guide of a finding is such a page too, directly in docs.
+const withLinks = (text, guide) =>
+  text.split(/\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/).map((part, i) => i % 2 ? manualLink(new URL('../' + part, guide).href, part) : part)
 
 const toldByRole = ['server_down', 'not_serving']
 

@@ -1,20 +1,20 @@
 // Deletion of a node with everything below it, after a look at what will go.
 import { asks, el, stored, trouble } from './elements.js'
 import { bytes, number, plural } from './numbers.js'
-import { api } from './server.js'
+import { parent } from './paths.js'
+import { api, link } from './server.js'
+import { whileBusy, write } from './writing.js'
 
-export function deleteButton(path, then) {
+export function deleteButton(path) {
   const button = el('button', { type: 'button', className: 'risky' }, 'Delete')
-  const remove = async digest => {
-    await api('DELETE', 'subtree', { path, digest })
-    then()
+  const done = () => {
+    if (button.isConnected) location.hash = link(parent(path))
   }
-  const failed = e => trouble(e.message)
-  button.addEventListener('click', () => {
-    api('GET', 'deletion', { path }).then(plan => {
-      if (button.isConnected) confirm(plan, () => remove(plan.digest).catch(failed))
-    }, failed)
-  })
+  const remove = digest => write(button, { method: 'DELETE', what: 'subtree', parameters: { path, digest }, done })
+  button.addEventListener('click', () => whileBusy(button, async () => {
+    const plan = await api('GET', 'deletion', { path })
+    if (button.isConnected) confirm(plan, () => remove(plan.digest))
+  }).catch(e => trouble(e.message)))
   return button
 }
 

@@ -1,5 +1,6 @@
 // Asks about the cluster as long as the page is open, so that every view shows the verdict, and the rates have a history.
-import { pause, poll } from './server.js'
+import { repeat } from './loading.js'
+import { poll } from './server.js'
 
 // history has the cluster's rates and sizes, the oldest first.
 export const history = []
@@ -14,28 +15,30 @@ const recent = []
 // state has the verdict, and the servers if this one has answered. It is null until the first attempt has ended.
 let state = null
 let listener = null
-let wake = () => {}
+let watch = null
 
 // follow calls show with every state, once a second, until the signal comes.
 export function follow(show, left) {
   listener = show
   left.addEventListener('abort', () => { listener = null })
   if (state) show(state)
-  wake()
+  watchCluster()
 }
 
-export async function watchCluster() {
-  for (;;) {
-    try {
-      state = await poll('cluster')
-      addRates(state.servers)
-    } catch (e) {
-      state = { verdict: silence(e) } // an old "may stop" would be no answer
-    }
+// watchCluster asks at once, and then regularly. It goes on in a hidden tab, whose title shows the verdict.
+export function watchCluster() {
+  watch?.abort()
+  watch = new AbortController()
+  const { signal } = watch
+  repeat(async () => {
+    const answer = await poll('cluster').catch(e => ({ verdict: silence(e) })) // an old "may stop" would be no answer
+    if (signal.aborted) return
+    state = answer
+    if (state.servers) addRates(state.servers)
     showBadge(state.verdict)
     listener?.(state)
-    await Promise.race([pause(listener ? 1000 : 3000), new Promise(woken => { wake = woken })])
-  }
+    return listener ? 1000 : 3000
+  }, signal)
 }
 
 const silence = error => ({

@@ -3,7 +3,9 @@
 import { showCluster } from './cluster.js'
 import { trouble } from './elements.js'
 import { watchCluster } from './health.js'
-import { settings, logIn, logOut, user } from './server.js'
+import { stale } from './loading.js'
+import { leaveAddress } from './memory.js'
+import { api, logIn, logOut, onRejection, user } from './server.js'
 import { showTop } from './top.js'
 import { showTree } from './tree.js'
 import { showSessions } from './sessions.js'
@@ -17,7 +19,11 @@ let visit = null
 function show() {
   visit?.abort()
   visit = new AbortController()
+  leaveAddress()
+  for (const open of document.querySelectorAll('dialog[open]')) open.close('')
   trouble('')
+  stale('')
+  button.textContent = user() ? `Log out ${user()}` : 'Log in'
   const [name, ...rest] = location.hash.replace(/^#\/?/, '').split('/')
   for (const link of document.querySelectorAll('nav a')) {
     link.ariaCurrent = link.hash.replace(/^#\/?/, '').split('/')[0] === name ? 'page' : null
@@ -33,21 +39,23 @@ const dialog = document.getElementById('login')
 button.addEventListener('click', () => {
   if (!user()) return dialog.showModal()
   logOut()
-  button.textContent = 'Log in'
   show()
 })
 dialog.addEventListener('close', () => {
   const form = dialog.querySelector('form')
   if (dialog.returnValue === 'ok') {
     logIn(form.scheme.value, form.user.value, form.password.value)
-    button.textContent = `Log out ${user()}`
     show()
+    api('GET', 'stat', { path: '/' }).catch(() => {}) // not every view would notice a rejection
   }
   form.reset()
   dialog.returnValue = ''
 })
+onRejection(message => {
+  show()
+  trouble(message)
+})
 
 addEventListener('hashchange', () => { view.focus({ preventScroll: true }); show() })
-try { await settings() } catch { /* the view says it */ }
-show()
 watchCluster()
+show()

@@ -1,5 +1,7 @@
 // The clients that are connected to this server, and what each has in the tree. A link to one session also finds it at another server.
-import { el, stored, table, trouble } from './elements.js'
+import { el, renew, stored, table } from './elements.js'
+import { keepLoading } from './loading.js'
+import { remembered } from './memory.js'
 import { time } from './numbers.js'
 import { command, hex, link } from './server.js'
 import { ownerOf } from './top.js'
@@ -9,69 +11,85 @@ const rowsMax = 500
 // The server lists all that it has: beyond so many that is too much for a page.
 const listMax = 20000
 
-// listing asks for paths by session. A server with access rules shows them only to the super user; for others, the result is null.
-async function listing(name, field) {
-  try {
-    return (await command(name))[field]
-  } catch (e) {
-    if (e.status === 401 || e.status === 403) return null
-    throw e
-  }
-}
+// The lists can be long, so this view asks less often than the others.
+const refreshMs = 4000
 
-export async function showSessions(view, path, left) {
+const searchOf = remembered(() => ({}))
+
+export function showSessions(view, path, left) {
   const only = path.slice(1)
-  let connections, paths, watches
-  try {
+  const search = searchOf(path)
+  const title = el('h2', {})
+  const find = el('input', { placeholder: 'Address or session', ariaLabel: 'Address or session', value: search.text ?? only, spellcheck: false })
+  const rows = el('div', {})
+  const card = el('section', { className: 'card' }, el('div', { className: 'bar' }, title, el('div', {}, find)), rows)
+  const refused = new Set()
+  let sessions
+  let owner // asking for it involves all servers, so it is asked once
+
+  // listing asks for paths by session. A server with access rules shows them only to the super user; for others, the result is null.
+  async function listing(name, field) {
+    try {
+      return refused.has(name) ? null : (await command(name))[field]
+    } catch (e) {
+      if (e.status !== 401 && e.status !== 403) throw e
+      refused.add(name)
+      return null
+    }
+  }
+  async function read() {
     const counts = await command('monitor')
-    const most = Math.max(counts.num_alive_connections, counts.global_sessions, counts.watch_count)
-    if (left.aborted) return
-    if (most > listMax) {
-      view.replaceChildren(only ? sessionCard(only) : '', el('section', { className: 'card' }, el('h2', {}, `${counts.num_alive_connections.toLocaleString()} clients at this server`),
-        el('p', { className: 'soft' }, 'They are too many to be listed here. The admin commands connections, dump and watches have them.')))
+    if (Math.max(counts.num_alive_connections, counts.global_sessions, counts.watch_count) > listMax) return { count: counts.num_alive_connections }
+    const [all, paths, watches] = await Promise.all([command('connections'),
+      listing('dump', 'session_id_to_ephemeral_paths'), listing('watches', 'session_id_to_watched_paths')])
+    return { connections: [...all.connections, ...all.secure_connections].filter(c => c.session_id != 0), paths, watches }
+  }
+  function show() {
+    const { count, connections, paths } = sessions
+    if (connections && (!only || connections.some(c => hex(c.session_id) === only))) {
+      title.textContent = `Sessions at this server: ${connections.length.toLocaleString()}`
+      renew(rows, describeSessions(sessions, find.value))
+      if (!card.isConnected) view.replaceChildren(card)
       return
     }
-    const all = await Promise.all([command('connections'),
-      listing('dump', 'session_id_to_ephemeral_paths'), listing('watches', 'session_id_to_watched_paths')])
-    connections = [...all[0].connections, ...all[0].secure_connections].filter(c => c.session_id != 0)
-    paths = all[1]
-    watches = all[2]
-  } catch (e) {
-    if (left.aborted) return
-    trouble(e.message)
-    return view.replaceChildren()
+    const ephemerals = paths && (Object.entries(paths).find(([id]) => hex(id) === only)?.[1] ?? [])
+    card.remove()
+    renew(view, [only && sessionCard(only, owner ??= ownerOf(only), ephemerals), !connections && tooMany(count)].filter(Boolean))
   }
-  if (left.aborted) return
-  if (only && !connections.some(c => hex(c.session_id) === only)) {
-    if (!paths) return view.replaceChildren(sessionCard(only))
-    const [, ephemerals = []] = Object.entries(paths).find(([id]) => hex(id) === only) ?? []
-    return view.replaceChildren(sessionCard(only, ephemerals))
-  }
-  const find = el('input', { placeholder: 'Address or session', ariaLabel: 'Address or session', value: only, spellcheck: false })
-  const rows = el('div', {})
-  const render = () => {
-    const found = connections.filter(c => c.remote_socket_address.includes(find.value) || hex(c.session_id).includes(find.value))
-    rows.replaceChildren(found.length ? table(found.slice(0, rowsMax).map(c => [
-      ['Session', el('span', { className: 'mono whole' }, hex(c.session_id))],
-      ['Client', el('span', { className: 'mono whole' }, c.remote_socket_address)],
-      ['Since', time(c.established)],
-      ['Timeout', c.session_timeout / 1000 + ' s', 'number'],
-      ['Requests', Number(c.packets_received).toLocaleString(), 'number'],
-      ...paths ? [['Ephemeral znodes', nodes(paths[c.session_id])]] : [],
-      ...watches ? [['Watches', nodes(watches[c.session_id])]] : [],
-    ])) : el('p', { className: 'soft' }, 'None'))
-    if (found.length > rowsMax) rows.append(el('p', { className: 'soft' }, `and ${found.length - rowsMax} more`))
-    if (!paths) rows.append(el('p', { className: 'soft' }, 'You may not see their ephemeral znodes and watches.'))
-  }
-  find.addEventListener('input', render)
-  view.replaceChildren(el('section', { className: 'card' },
-    el('div', { className: 'bar' }, el('h2', {}, `Sessions at this server: ${connections.length.toLocaleString()}`), el('div', {}, find)), rows))
-  render()
+  find.addEventListener('input', () => {
+    search.text = find.value
+    show()
+  })
+  view.replaceChildren(el('p', { className: 'soft waiting' }, 'Waiting for the server…'))
+  keepLoading(async () => {
+    sessions = await read()
+    if (!left.aborted) show()
+    return refreshMs
+  }, left)
+}
+
+const tooMany = count => el('section', { className: 'card' }, el('h2', {}, `${count.toLocaleString()} clients at this server`),
+  el('p', { className: 'soft' }, 'They are too many to be listed here. The admin commands connections, dump and watches have them.'))
+
+function describeSessions({ connections, paths, watches }, text) {
+  const found = connections.filter(c => c.remote_socket_address.includes(text) || hex(c.session_id).includes(text))
+  const parts = [found.length ? table(found.slice(0, rowsMax).map(c => [
+    ['Session', el('span', { className: 'mono whole' }, hex(c.session_id))],
+    ['Client', el('span', { className: 'mono whole' }, c.remote_socket_address)],
+    ['Since', time(c.established)],
+    ['Timeout', c.session_timeout / 1000 + ' s', 'number'],
+    ['Requests', Number(c.packets_received).toLocaleString(), 'number'],
+    ...paths ? [['Ephemeral znodes', nodes(paths[c.session_id])]] : [],
+    ...watches ? [['Watches', nodes(watches[c.session_id])]] : [],
+  ])) : el('p', { className: 'soft' }, 'None')]
+  if (found.length > rowsMax) parts.push(el('p', { className: 'soft' }, `and ${found.length - rowsMax} more`))
+  if (!paths) parts.push(el('p', { className: 'soft' }, 'You may not see their ephemeral znodes and watches.'))
+  return parts
 }
 
 // sessionCard describes one session, at whichever server its client is.
-function sessionCard(session, ephemerals) {
-  const facts = [['Client', ownerOf(session)]]
+function sessionCard(session, owner, ephemerals) {
+  const facts = [['Client', owner]]
   if (ephemerals) facts.push(['Ephemeral znodes', nodes(ephemerals, rowsMax) || 'None'])
   return el('section', { className: 'card' }, el('h2', {}, 'Session ', stored(session)),
     el('dl', {}, ...facts.flatMap(([name, value]) => [el('dt', {}, name), el('dd', {}, value)])))

@@ -1,34 +1,39 @@
 // Export of a subtree to a file, and import with the differences shown first.
 import { asText, dump, fromBase64 } from './data.js'
 import { el, stored, trouble } from './elements.js'
-import { api, mayWrite } from './server.js'
+import { closeForm, openForm } from './memory.js'
+import { api } from './server.js'
+import { whileBusy, write } from './writing.js'
 
-export function subtreeButtons(card, path, reload) {
-  const save = el('button', { type: 'button' }, 'Export')
-  save.addEventListener('click', () => exportFile(path).catch(e => trouble(e.message)))
-  if (!mayWrite()) return [save]
+export function exportButton(path) {
+  const button = el('button', { type: 'button' }, 'Export')
+  button.addEventListener('click', () => whileBusy(button, () => exportFile(path)).catch(e => trouble(e.message)))
+  return button
+}
+
+export function importButton(card, path) {
   const file = el('input', { type: 'file', hidden: true, ariaLabel: 'Exported file' })
-  const load = el('button', { type: 'button' }, 'Import')
-  load.addEventListener('click', () => file.click())
+  const button = el('button', { type: 'button' }, 'Import')
+  async function preview() {
+    trouble('')
+    const saved = await file.files[0].arrayBuffer() // the server knows how editors save text
+    const plan = await api('PUT', 'subtree', { path }, saved)
+    if (button.isConnected) showChanges(card, path, saved, plan)
+  }
+  button.addEventListener('click', () => file.click())
   file.addEventListener('change', async () => {
-    try {
-      const saved = await file.files[0].arrayBuffer() // the server knows how editors save text
-      showChanges(card, path, saved, await api('PUT', 'subtree', { path }, saved), reload)
-      trouble('')
-    } catch (e) {
-      trouble(e.message)
-    }
+    await whileBusy(button, preview).catch(e => trouble(e.message))
     file.value = ''
   })
-  return [save, load, file]
+  return el('span', { className: 'group' }, button, file)
 }
 
 // The file is the same as that of 'zabkeeper export': a node per line, and a last line only if nothing is missing.
 async function exportFile(path) {
-  const { first_line: first, nodes, last_line: last, denied, digests, ephemerals } = await api('GET', 'subtree', { path })
+  const { first_line: first, nodes, last_line: last, denied, warning, digests, ephemerals } = await api('GET', 'subtree', { path })
   const problems = []
   if (denied.length) problems.push(`Not exported, because you may not read them: ${firstOf(denied)}`)
-  for (const text of [digests, ephemerals]) {
+  for (const text of [warning, digests, ephemerals]) {
     if (text) problems.push(`Warning: ${text}`)
   }
   if (!last) problems.push('The file is incomplete, so an import will refuse it')
@@ -43,17 +48,19 @@ const namedMax = 10
 
 const firstOf = paths => paths.slice(0, namedMax).join(', ') + (paths.length > namedMax ? ` and ${paths.length - namedMax} more` : '')
 
-function showChanges(card, path, text, { changes, digest, warnings }, reload) {
+function showChanges(card, path, text, { changes, digest, warnings }) {
   const cancel = el('button', { type: 'button' }, changes.length ? 'Cancel' : 'Back')
-  cancel.addEventListener('click', reload)
   const apply = el('button', { type: 'button', className: 'main' }, `Apply ${changes.length === 1 ? '1 change' : changes.length.toLocaleString() + ' changes'}`)
-  apply.addEventListener('click', () => api('PUT', 'subtree', { path, apply: digest }, text).then(reload, e => trouble(e.message)))
-  card.replaceChildren(el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, changes.length ? apply : ''),
+  const form = el('form', {}, el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, changes.length ? apply : ''),
     el('p', { className: 'soft' }, changes.length ? 'Nothing has changed yet. Znodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
     ...(warnings ?? []).map(warning => el('p', { className: 'caution', role: 'alert' }, stored(`Warning: ${warning}.`))),
     ...changes.map(c => el('section', { className: 'change' },
       el('h3', {}, stored(c.path), el('span', { className: 'soft' }, c.create ? ['new', ...c.access ?? []].join(', ') : 'changed')),
       el('pre', { tabIndex: 0, ariaLabel: 'Differences' }, ...difference(lines(c.before), lines(c.after))))))
+  const close = () => closeForm(path, form)
+  cancel.addEventListener('click', close)
+  apply.addEventListener('click', () => write(form, { what: 'subtree', parameters: { path, apply: digest }, body: text, done: close }))
+  openForm(card, path, form, () => changes.length > 0)
   cancel.focus()
 }
 

@@ -1,7 +1,8 @@
 // Who uses the cluster most, as 'zabkeeper top' shows it, and who owns a session.
 import { crumbs, el, reload, spelled, stored, table, trouble, unspelled } from './elements.js'
+import { keepLoading, stale } from './loading.js'
 import { bytes, number } from './numbers.js'
-import { hasToken, link, pause, poll, setToken } from './server.js'
+import { hasToken, link, poll, setToken } from './server.js'
 
 // columns has the names by which the server sorts, by heading.
 const columns = { 'Requests/s': 'requests', 'Writes/s': 'writes', 'Bytes/s': 'bytes', Watches: 'watches', Ephemerals: 'ephemerals',
@@ -26,7 +27,23 @@ export function showTop(view, path, left) {
     round?.abort()
     round = paused ? null : new AbortController()
     hold.textContent = paused ? 'Continue' : 'Pause'
-    if (round) refresh(tables, { path, sort: sortedBy }, AbortSignal.any([left, round.signal]))
+    if (!round) return
+    const ended = AbortSignal.any([left, round.signal])
+    keepLoading(() => load(ended), ended)
+  }
+  async function load(ended) {
+    try {
+      const report = await poll('top', { path, sort: sortedBy })
+      if (!ended.aborted) showReport(tables, report)
+      return Math.max(2000, report.pause_ms ?? 0)
+    } catch (e) {
+      if (ended.aborted) return
+      tables.replaceChildren()
+      if (e.status !== 403 || !e.message.startsWith('only operators')) throw e
+      round.abort()
+      stale('')
+      askForToken(view)
+    }
   }
   function sortBy(name) {
     sortedBy = name
@@ -45,31 +62,15 @@ export function showTop(view, path, left) {
   restart(false)
 }
 
-async function refresh(tables, query, ended) {
-  while (!ended.aborted) {
-    let wait = 2000
-    try {
-      const report = await poll('top', query)
-      if (ended.aborted) return
-      trouble('')
-      const focused = tables.contains(document.activeElement) && document.activeElement.href
-      tables.replaceChildren(...cards(report))
-      if (focused) ([...tables.querySelectorAll('a')].find(a => a.href === focused) ?? document.getElementById('view')).focus({ preventScroll: true })
-      wait = Math.max(wait, report.pause_ms)
-    } catch (e) {
-      if (ended.aborted) return
-      if (e.status === 403 && e.message.startsWith('only operators')) return askForToken(tables.parentElement)
-      trouble(e.message)
-      tables.replaceChildren()
-      if (e.status < 500) return // asking again would not help
-    }
-    await pause(wait)
-  }
+function showReport(tables, report) {
+  const focused = tables.contains(document.activeElement) && document.activeElement.href
+  tables.replaceChildren(...cards(report))
+  if (focused) ([...tables.querySelectorAll('a')].find(a => a.href === focused) ?? document.getElementById('view')).focus({ preventScroll: true })
 }
 
 // askForToken replaces the view. A browser cannot prove who runs it, but the command can.
 function askForToken(view) {
-  trouble(hasToken() ? 'This server does not accept the token. It may have expired, or the server has restarted. Create another one.' : '')
+  if (hasToken()) trouble('This server does not accept the token. It may have expired, or the server has restarted. Create another one.')
   setToken('')
   const field = el('input', { ariaLabel: 'Token', placeholder: 'Token', required: true, pattern: ' *[A-Z2-7]+ *', autocomplete: 'off', spellcheck: false })
   const form = el('form', { className: 'card locked' }, el('h1', {}, 'Top needs admin rights'),
@@ -98,7 +99,8 @@ function heading(name) {
   return el('button', { type: 'button', tabIndex: -1, value: columns[name], className: sorted ? 'sorted' : '' }, sorted ? '▼ ' + name : name)
 }
 
-const session = c => el('span', {}, stored(c.session), c.sessions ? null : el('span', { className: 'badge', title: 'It has ended, or left its server' }, 'left'))
+const session = c => el('span', {}, el('a', { href: '#/sessions/' + c.session }, stored(c.session)),
+  c.sessions ? null : el('span', { className: 'badge', title: 'It has ended, or left its server' }, 'left'))
 
 const identities = list => el('div', { className: 'soft' }, ...(list ?? []).map(id => el('div', {}, stored(id))))
 

@@ -1,38 +1,49 @@
 // The tree: the children of a node beside what the node has.
 import { showChildren } from './children.js'
-import { crumbs, el, spelled, stored, trouble, unspelled } from './elements.js'
+import { crumbs, el, spelled, unspelled } from './elements.js'
+import { keepLoading, pause } from './loading.js'
+import { fillCard } from './memory.js'
 import { parent } from './paths.js'
-import { api, link, pause, poll } from './server.js'
-import { showNode } from './znode.js'
+import { link, poll } from './server.js'
+import { showMissing, showNode, showUnreadable } from './znode.js'
 
-const refreshMs = 2000
 const patienceMs = 500
 
 // cameFrom is the path that was shown last. After a step up, the keyboard goes on from there.
 let cameFrom
 
-export async function showTree(view, path, left) {
+export function showTree(view, path, left) {
   path = path.replace(/(.)\/+$/, '$1')
-  const from = cameFrom
+  let from = cameFrom
   cameFrom = path
   addEventListener('keydown', event => onKey(event, path), { signal: left })
   const waiting = () => el('section', { className: 'card' }, el('p', { className: 'soft waiting' }, 'Waiting for the server…'))
-  const stale = el('p', { className: 'caution', role: 'status', hidden: true })
-  view.replaceChildren(el('div', { className: 'place' }, crumbs(path, link), goTo(path)), stale, el('div', { className: 'tree' }, waiting(), waiting()))
+  view.replaceChildren(el('div', { className: 'place' }, crumbs(path, link), goTo(path)), el('div', { className: 'tree' }, waiting(), waiting()))
   const [list, detail] = view.querySelectorAll('.tree > section')
-  explainWaiting(view.querySelector('.tree > :last-child .waiting'))
-  try {
-    const node = await api('GET', 'node', { path })
-    keepCurrent(await showCards(list, detail, path, node), stale, left)
-    if (document.activeElement === view && from && from !== path && parent(from) === path) {
-      [...list.querySelectorAll('a')].find(a => a.getAttribute('href') === link(from))?.focus()
-    }
-  } catch (e) {
+  explainWaiting(detail.firstChild)
+  fillCard(detail, path, detail.firstChild) // a draft does not wait for the server
+  const loadDetail = detailLoader(detail, path)
+  let listed // the path whose children are shown
+  let loadList
+  keepLoading(async () => {
+    const node = await loadDetail().catch(async e => {
+      if (e.status === 404) await loadList?.().catch(() => {}) // its siblings still change
+      throw e
+    })
     if (left.aborted) return
-    trouble(/permission denied$/.test(e.message) ? `Permission denied. Log in as a user who may read ${path}.` : e.message)
-    list.replaceChildren(el('a', { href: link(parent(path)) }, '↑ ' + parent(path)))
-    detail.replaceChildren(el('h2', {}, stored(path)), el('p', { className: 'soft' }, 'This znode cannot be shown.'))
-  }
+    // A node without children is shown among those of its parent, until it gets some.
+    const dir = path === '/' || node?.stat.children || node && listed === path ? path : parent(path)
+    if (dir !== listed) {
+      listed = dir
+      list.parentElement.classList.toggle('leaf', dir !== path)
+      loadList = showChildren(list, dir, path, left)
+    }
+    await loadList()
+    if (document.activeElement === view && from && from !== path && parent(from) === path) {
+      [...list.querySelectorAll('a')].find(a => a.getAttribute('href') === link(from))?.focus({ preventScroll: list.scrollTop > 0 })
+    }
+    from = null
+  }, left)
 }
 
 // explainWaiting adds the cluster's verdict to a line that is still there after a moment.
@@ -43,44 +54,43 @@ async function explainWaiting(line) {
   line.append(' ', el('a', { href: '#/' }, reason))
 }
 
-// showCards shows a node and a list, and returns a function that brings both up to date.
-// A node without children is shown among those of its parent, until it gets some.
-async function showCards(list, detail, path, node) {
-  const updateNode = showNode(detail, path, node)
-  let isLeaf = !node.stat.children && path !== '/'
-  const showList = () => {
-    list.parentElement.classList.toggle('leaf', isLeaf)
-    return showChildren(list, isLeaf ? parent(path) : path, path)
-  }
-  let updateList = await showList()
-  async function updateDetail() {
-    if (JSON.stringify(await poll('stat', { path })) === JSON.stringify(node.stat)) return // the data may be large
-    Object.assign(node, { container: false, ttl_ms: 0 }, await poll('node', { path }))
-    updateNode()
-    if (isLeaf && node.stat.children) {
-      isLeaf = false
-      updateList = await showList()
+// detailLoader returns a function that brings the card of a znode up to date. That returns the znode, or null if it cannot be shown.
+function detailLoader(card, path) {
+  let node = null
+  let updateNode
+  let absence // what the card shows instead of the znode
+  async function loadNode() {
+    if (node && JSON.stringify(await poll('stat', { path })) === JSON.stringify(node.stat)) return // the data may be large
+    const current = await poll('node', { path })
+    if (node) {
+      Object.assign(node, { container: false, ttl_ms: 0 }, current)
+      updateNode()
+    } else {
+      node = current
+      absence = undefined
+      updateNode = showNode(card, path, node)
     }
+  }
+  function showAbsence(state, show) {
+    node = null
+    if (absence !== state) show()
+    absence = state
   }
   return async () => {
-    const [ofDetail, ofList] = await Promise.allSettled([updateDetail(), updateList()])
-    if (ofDetail.reason) throw ofDetail.reason
-    if (ofList.reason && ofList.reason.status !== 403) throw ofList.reason // the user may read the node, but not its parent
-  }
-}
-
-// keepCurrent updates the view while it can be seen, and says so if that fails. It leaves the line for errors to the user's actions.
-async function keepCurrent(update, stale, left) {
-  for (await pause(refreshMs); !left.aborted; await pause(refreshMs)) {
-    if (document.hidden) continue
     try {
-      await update()
-      stale.hidden = true
+      await loadNode()
     } catch (e) {
-      stale.replaceChildren(el('span', {}, e.status === 404 ? 'This znode has been deleted. You see its last state.' : `What you see may be out of date. ${e.message}`))
-      stale.hidden = false
-      if (e.status === 401) return // a login that has become wrong would fail again and again
+      if (e.status === 404 && node) throw Object.assign(e, { message: 'This znode has been deleted. You see its last state.' })
+      if (e.status === 404) {
+        showAbsence('missing', () => showMissing(card, path))
+      } else if (/permission denied$/.test(e.message)) {
+        const visible = await poll('acl', { path }).catch(e => e.status === 403 ? null : Promise.reject(e))
+        showAbsence(JSON.stringify(visible), () => showUnreadable(card, path, visible))
+      } else {
+        throw e
+      }
     }
+    return node
   }
 }
 

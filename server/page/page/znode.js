@@ -1,13 +1,14 @@
 // What one znode has: its data, its ACL and its stat.
 import { aclButton, describeACL } from './acl.js'
+import { createButton } from './creation.js'
 import { coloured, formsOf, fromBase64 } from './data.js'
 import { deleteButton } from './deletion.js'
-import { createButton, editButton, resumeEdit } from './editing.js'
-import { el, reload, renew, stored } from './elements.js'
+import { editButton } from './editing.js'
+import { el, renew, stored } from './elements.js'
+import { fillCard } from './memory.js'
 import { exactDuration, plural, time } from './numbers.js'
-import { parent } from './paths.js'
-import { link, mayWrite } from './server.js'
-import { subtreeButtons } from './subtree.js'
+import { mayWrite } from './server.js'
+import { exportButton, importButton } from './subtree.js'
 import { ownerOf } from './top.js'
 
 // showNode fills a card, and returns a function that shows the node again after its fields have changed. That function changes only the
@@ -17,16 +18,16 @@ export function showNode(card, path, node) {
   const empty = el('p', { className: 'soft' })
   const choice = el('select', { ariaLabel: 'Show data as' })
   const acl = el('div', {})
-  const facts = el('dl', { className: 'part' })
-  const owner = el('dl', { className: 'owner' })
-  const forParents = el('span', { className: 'group' }, ...subtreeButtons(card, path, reload))
+  const facts = el('div', { className: 'group' })
+  const owner = el('div', { className: 'group' })
+  const forParents = el('span', { className: 'group' }, exportButton(path))
   const edit = editButton(card, path, node)
-  const bar = el('div', { className: 'bar title' }, el('h2', {}, stored(path.slice(path.lastIndexOf('/') + 1) || '/')), forParents)
+  const bar = titleBar(path, forParents)
   const dataBar = el('div', { className: 'bar' }, el('h3', {}, 'Data'), choice)
   const aclBar = el('div', { className: 'bar' }, el('h3', {}, 'ACL'))
   if (mayWrite()) {
-    forParents.append(createButton(path))
-    if (path !== '/') bar.append(deleteButton(path, () => { location.hash = link(parent(path)) }))
+    forParents.append(importButton(card, path), createButton(path))
+    if (!node.reserved) bar.append(deleteButton(path))
     dataBar.append(edit)
     aclBar.append(aclButton(card, path, node))
   }
@@ -58,9 +59,23 @@ export function showNode(card, path, node) {
     }
   }
   update()
-  card.replaceChildren(bar, dataBar, text, empty, el('section', { className: 'part' }, aclBar, acl), facts, owner, mayWrite() ? '' : readOnlyNote())
-  resumeEdit(card, path)
+  fillCard(card, path, bar, dataBar, text, empty, el('section', { className: 'part' }, aclBar, acl), el('dl', { className: 'part' }, facts, owner),
+    mayWrite() ? '' : readOnlyNote())
   return update
+}
+
+const titleBar = (path, buttons) => el('div', { className: 'bar title' }, el('h2', {}, stored(path.slice(path.lastIndexOf('/') + 1) || '/')), buttons)
+
+export function showMissing(card, path) {
+  fillCard(card, path, titleBar(path, mayWrite() ? importButton(card, path) : null),
+    el('p', {}, stored(path), ' does not exist.', mayWrite() ? ' Import creates it from an exported file, with its ACLs.' : null))
+}
+
+// showUnreadable gets the znode's ACL and stat if the user has the permission admin, and otherwise null.
+export function showUnreadable(card, path, node) {
+  const aclBar = el('div', { className: 'bar' }, el('h3', {}, 'ACL'), node && mayWrite() ? aclButton(card, path, node) : null)
+  fillCard(card, path, titleBar(path, null), el('p', { className: 'caution' }, `Permission denied. Log in as a user who may read ${path}.`),
+    node ? el('section', { className: 'part' }, aclBar, describeACL(node.acl ?? [])) : '')
 }
 
 const readOnlyNote = () => el('p', { className: 'soft note part' }, 'This page only reads. To change znodes here, set ', el('code', {}, 'write = true'),

@@ -1,0 +1,80 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/client"
+)
+
+// Participants returns the paths of the znodes that hold the lock, election or semaphore at dir, and
+// of those that wait for it, in queue order. For the queue of a semaphore, it returns the participants
+// of that semaphore. It leaves out the children of a second folder that the client may not list.
+//
+// The result is for people to look at. It is not read at one moment, and guarantees nothing.
+func Participants(ctx context.Context, c *client.Client, dir string) (holders, waiters []string, err error) {
+	names, err := children(ctx, c, dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	if path.Base(dir) == curatorLocks {
+		leases, err := visibleChildren(ctx, c, path.Join(path.Dir(dir), curatorLeases))
+		if err != nil || len(queueOf(leases, infixCuratorLease)) > 0 { // the queue of Curator's semaphore
+			return nil, pathsOf(dir, contendersOf(names, allInfixes...)), err
+		}
+	}
+
+	var queued []string
+	if semaphore, isQueue := strings.CutSuffix(dir, queueSuffix); isQueue {
+		dir, queued = semaphore, names
+		names, err = visibleChildren(ctx, c, dir)
+	} else {
+		queued, err = visibleChildren(ctx, c, dir+queueSuffix)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := participants(ctx, c, dir, names)
+	if err != nil {
+		return nil, nil, err
+	}
+	// The head of a semaphore's queue creates its lease before it leaves the queue.
+	hasLease := map[string]bool{}
+	for _, lease := range queueOf(names, infixLease) {
+		hasLease[lease.id] = true
+	}
+	queue := slices.DeleteFunc(contendersOf(queued, allInfixes...), func(m member) bool { return hasLease[m.id] })
+	holding := countHolders(all)
+	return pathsOf(dir, all[:holding]), append(pathsOf(dir, all[holding:]), pathsOf(dir+queueSuffix, queue)...), nil
+}
+
+// visibleChildren lists a folder whose path was derived from another one, and so may be invalid.
+func visibleChildren(ctx context.Context, c *client.Client, dir string) ([]string, error) {
+	names, err := children(ctx, c, dir)
+	if errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrBadArguments) {
+		return nil, nil
+	}
+	return names, err
+}
+
+// countHolders returns how many participants at the front of a queue wait for no other.
+func countHolders(all []member) int {
+	if leases, _ := countLeases(all); leases > 0 {
+		return leases
+	}
+	writers := queueOf(namesOf(all), writerInfixes...)
+	if len(writers) == 0 {
+		return len(all)
+	}
+	return max(slices.Index(all, writers[0]), 1)
+}
+
+func pathsOf(dir string, members []member) (paths []string) {
+	for _, m := range members {
+		paths = append(paths, child(dir, m.name))
+	}
+	return paths
+}

@@ -1,0 +1,122 @@
+package page
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"path"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// exportMax is how many bytes of JSON the page exports or imports. The command line has no limit.
+const exportMax = 16 << 20
+
+// exportWait is how long an export waits for the earlier ones.
+const exportWait = 3 * requestTimeout
+
+var (
+	errExport    = errors.New("this subtree is too large for the page; use 'zabkeeper export'")
+	errExporting = errors.New("other exports are running; try again, or use 'zabkeeper export'")
+)
+
+// oneAtATime limits the memory of exports, each of which holds its whole response until it is sent.
+func (p *Page) oneAtATime(export http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case p.exporting <- struct{}{}:
+			defer func() { <-p.exporting }()
+			export(w, r)
+		case <-time.After(exportWait):
+			refuse(w, errExporting)
+		case <-r.Context().Done():
+		}
+	}
+}
+
+func (p *Page) exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+	root := r.FormValue("path")
+	lines, denied := []json.RawMessage{}, []string{}
+	size := len(subtree.FirstLine + "\n" + subtree.LastLine + "\n")
+	var cost importCost
+	// The function for denied znodes cannot return an error, so it ends the export in this way.
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	add := func(v any) (json.RawMessage, error) {
+		line, err := json.Marshal(v)
+		if size += len(line) + len("\n"); size > exportMax {
+			stop()
+			return nil, errExport
+		}
+		return line, err
+	}
+	gaps, err := subtree.ExportWithGaps(ctx, c, root, func(n *subtree.Node) error {
+		line, err := add(n)
+		lines = append(lines, line)
+		cost.add(root, n)
+		return err
+	}, func(znode string) {
+		if _, err := add(znode); err == nil {
+			denied = append(denied, znode)
+		}
+	})
+	if size > exportMax {
+		return nil, errExport
+	}
+	lastLine := subtree.LastLine
+	if len(denied) > 0 || gaps.Digests != "" {
+		lastLine = ""
+	}
+	return map[string]any{
+		"first_line": subtree.FirstLine,
+		"nodes":      lines,
+		"last_line":  lastLine,
+		"denied":     denied,
+		"warning":    cost.warning(min(cmp.Or(p.opt.FrameBytesMax, wire.FrameBytesMax), wire.FrameBytesMax)),
+		"digests":    gaps.Digests,
+		"ephemerals": gaps.Ephemerals,
+	}, err
+}
+
+// importCost is what it takes to bring an exported subtree back after its deletion.
+type importCost struct {
+	requestBytes int
+	counterSteps int64
+}
+
+func (cost *importCost) add(root string, n *subtree.Node) {
+	create := wire.CreateRequest{Path: []byte(path.Join(root, n.Path)), Data: n.Bytes}
+	if n.Text != nil {
+		create.Data = []byte(*n.Text)
+	}
+	var acl []client.ACL
+	for _, text := range n.ACL {
+		entry, _ := wire.ParseACL(text) // the export has just formatted it
+		acl = append(acl, entry)
+	}
+	if acl == nil {
+		acl = client.OpenACL()
+	}
+	create.ACL = wire.NewACLs(acl...)
+	cost.requestBytes += len(create.Append(wire.AppendMultiOp(nil, wire.OpCreate)))
+	if n.Counter != nil {
+		cost.counterSteps += *n.Counter
+	}
+}
+
+// warning returns "" if the page can import the subtree.
+func (cost *importCost) warning(frameBytesMax int) string {
+	const envelope = 64 // the request's header and end, and the operation that fails a dry run
+	switch {
+	case cost.requestBytes+envelope > frameBytesMax:
+		return "this file is too large to import on the page; 'zabkeeper import' can load it"
+	case cost.counterSteps > counterStepsMax:
+		return "the sequence counters in this file are too high to import on the page; 'zabkeeper import' can load it"
+	}
+	return ""
+}

@@ -1,0 +1,193 @@
+package page
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// counterStepsMax is how far an import raises the sequence counters, all together.
+const counterStepsMax = 1_000_000
+
+var (
+	errImport    = errors.New("this import is too large for the page; use 'zabkeeper import'")
+	errStale     = errors.New("the tree has changed since you read the differences; import again")
+	errEmptyFile = errors.New("this file is empty: it has no znodes")
+	errOpenTop   = errors.New("an import keeps the ACL of an existing znode")
+)
+
+// importSubtree responds with the changes that an import would make, and their digest. When the browser repeats the
+// request with that digest, importSubtree makes exactly those changes, in one transaction.
+func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ any, err error) {
+	query := r.URL.Query()
+	file, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, exportMax))
+	if err != nil {
+		return nil, errImport
+	}
+	topACL, err := checkFile(file)
+	if err == nil {
+		err = checkTop(ctx, c, query.Get("path"), topACL)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var warnings []string
+	im := subtree.Import{
+		Client:      c,
+		Root:        query.Get("path"),
+		Replace:     true,
+		Atomic:      true,
+		InheritACLs: true,
+		DryRun:      true,
+		Announce:    func(message string) { warnings = append(warnings, message) },
+		Counters:    subtree.Counters{StepsMax: counterStepsMax},
+	}
+	defer func() {
+		err = errors.Join(err, im.Finish(ctx))
+		// Even ErrNotSent proves nothing here, because an import sends several requests.
+		if !im.DryRun && isInterruption(err) {
+			err = errUnknownOutcome
+		}
+	}()
+	plan, err := im.Plan(ctx, textfile.NewStrictReader(bytes.NewReader(file)))
+	if err != nil {
+		return nil, err
+	}
+	changes, digest, err := changesOf(plan)
+	if err != nil {
+		return nil, err
+	}
+	if query.Has("apply") {
+		if query.Get("apply") != digest {
+			return nil, errStale
+		}
+		im.DryRun = false
+	}
+	// A dry run sends the same transaction, so the preview meets every refusal that Apply would.
+	err = plan.Apply(ctx, func(*subtree.Change) {})
+	if errors.Is(err, client.ErrTooLarge) {
+		return nil, errImport
+	}
+	if err != nil || !im.DryRun {
+		return nil, err
+	}
+	lockouts, err := warnOfLockouts(ctx, c, changes)
+	return map[string]any{"changes": changes, "digest": digest, "warnings": slices.Concat(warnings, im.Warnings(), lockouts)}, err
+}
+
+// checkFile checks a file's ACLs before any of them reaches the server, and returns that of its top.
+// It leaves malformed lines to the import, which describes them better.
+func checkFile(file []byte) (topACL []client.ACL, _ error) {
+	lines := json.NewDecoder(textfile.NewStrictReader(bytes.NewReader(file)))
+	for isEmpty := true; ; {
+		var n struct {
+			subtree.Node
+			Export string // only in the lines that enclose the nodes
+		}
+		if err := lines.Decode(&n); errors.Is(err, io.EOF) && isEmpty {
+			return nil, errEmptyFile
+		} else if err != nil {
+			return topACL, nil
+		}
+		isEmpty = isEmpty && n.Export != ""
+		acl, err := parseACL(n.ACL)
+		if errors.Is(err, errNoHash) {
+			return nil, fmt.Errorf("the line for %s: %w", n.Path, err)
+		}
+		if n.Path == "/" {
+			topACL = acl
+		}
+	}
+}
+
+// checkTop refuses a top that cannot be created. It also refuses one that has no children and is
+// more open than the file's: such a znode was made to receive the import, and would expose it.
+func checkTop(ctx context.Context, c *client.Client, root string, wanted []client.ACL) error {
+	acl, stat, err := c.GetACL(ctx, root)
+	if errors.Is(err, client.ErrNoNode) {
+		if _, found, err := c.Exists(ctx, wire.Parent(root)); err == nil && !found {
+			return fmt.Errorf("%w; create that parent first", missingParent(root))
+		}
+		return nil
+	}
+	if err != nil || stat.NumChildren > 0 || wanted == nil {
+		return err
+	}
+	if defaultacl.EveryonesPerms(acl)&^defaultacl.EveryonesPerms(wanted) != 0 {
+		return fmt.Errorf("%w, so %s would stay more open than the file has it; "+
+			"change its ACL first, or delete it and import at its path", errOpenTop, root)
+	}
+	return nil
+}
+
+// changesOf returns the changes of a plan, and their digest.
+func changesOf(plan *subtree.Plan) (changes []subtree.Change, digest string, _ error) {
+	changes = []subtree.Change{}
+	sum, size := sha256.New(), 0
+	err := plan.Changes(func(batch []*subtree.Change) error {
+		for _, change := range batch {
+			encoded, err := json.Marshal(change)
+			if err != nil {
+				return fmt.Errorf("describe the changes: %w", err)
+			}
+			if size += len(encoded); size > exportMax { // a short file can replace long values
+				return errImport
+			}
+			_, _ = sum.Write(encoded) // writing to a hash cannot fail
+			changes = append(changes, *change)
+		}
+		return nil
+	})
+	return changes, hex.EncodeToString(sum.Sum(nil)), err
+}
+
+// warnOfLockouts warns if the user could not read some of the new znodes.
+func warnOfLockouts(ctx context.Context, c *client.Client, changes []subtree.Change) ([]string, error) {
+	creates := slices.DeleteFunc(slices.Clone(changes), func(change subtree.Change) bool { return !change.Create })
+	var acls [][]string
+	index := map[string]int{}
+	key := func(change subtree.Change) string { return strings.Join(change.Access, "\n") }
+	for _, create := range creates {
+		if _, known := index[key(create)]; !known {
+			index[key(create)] = len(acls)
+			acls = append(acls, create.Access)
+		}
+	}
+	const inFlight = 64
+	locksOut := make([]bool, len(acls))
+	err := parallel.UntilError(len(acls), inFlight, func(i int) error {
+		acl, _ := parseACL(acls[i]) // nil for an open znode
+		if acl == nil {
+			return nil
+		}
+		readable, err := c.TryACL(ctx, creates[0].Path, acl, client.PermRead) // only the first has a parent for sure
+		locksOut[i] = !readable
+		return err
+	})
+	var unreadable wording.Paths
+	for _, create := range creates {
+		if locksOut[index[key(create)]] {
+			unreadable.Add(create.Path)
+		}
+	}
+	if unreadable.Len() == 0 {
+		return nil, err
+	}
+	return []string{fmt.Sprintf("with this login, you will not be able to read %s", &unreadable)}, err
+}

@@ -1,0 +1,84 @@
+// Creating a znode.
+import { aclEditor, confirmACL, lockoutWarning, openACL } from './acl.js'
+import { el, stored } from './elements.js'
+import { draftOf, dropDraft, keepDraft } from './memory.js'
+import { join } from './paths.js'
+import { api, link } from './server.js'
+import { write } from './writing.js'
+
+const dialog = document.getElementById('create')
+
+export function createButton(path) {
+  const create = el('button', { type: 'button' }, 'New child')
+  create.addEventListener('click', () => {
+    const form = draftOf(draftKey(path)) ?? creationForm(path)
+    dialog.replaceChildren(form)
+    dialog.showModal()
+    form.dispatchEvent(new Event('shown'))
+  })
+  return create
+}
+
+const draftKey = path => 'child of ' + path
+
+// creationForm stays open until the znode exists. After an error, its text also outlasts Cancel, so that the user can log in.
+function creationForm(path) {
+  const form = document.getElementById('creation').content.firstElementChild.cloneNode(true)
+  const error = form.querySelector('.caution')
+  const origin = form.querySelector('.origin')
+  const acl = aclEditor([])
+  let offered = [] // the entries that the editor has begun with
+  let byDefault = null // the same, if they are the default ACL
+  const isEdited = () => acl.entries().join('\n') !== offered.join('\n')
+  form.querySelector('h2').append(stored(path))
+  origin.after(acl.element)
+  keepDraft(draftKey(path), form, () => Boolean(form.name.value || form.data.value) || isEdited())
+
+  function fail(text) {
+    error.replaceChildren(el('span', {}, text))
+    error.hidden = false
+  }
+  function close() {
+    dropDraft(draftKey(path), form)
+    if (form.isConnected) dialog.close()
+  }
+  function send(entries) {
+    const made = join(path, form.name.value)
+    write(form, {
+      what: 'node',
+      parameters: { path: made, create: '', acl: entries },
+      body: form.data.value,
+      done() {
+        if (form.checkVisibility()) location.hash = link(made)
+        close()
+      },
+      explain(e) {
+        fail(e.message)
+        return form.checkVisibility() ? '' : e.message
+      },
+    })
+  }
+  // The default depends on the login, so ask for it each time.
+  form.addEventListener('shown', async () => {
+    const answer = await api('GET', 'default-acl', { path }).catch(e => ({ error: e }))
+    origin.replaceChildren(el('span', {}, answer.error?.message ?? describeDefault(answer.acl)))
+    if (isEdited()) return
+    byDefault = answer.acl ?? null
+    offered = byDefault ?? (answer.error.status === 409 ? ['auth::cdrwa'] : [])
+    acl.show(offered)
+  })
+  form.querySelector('[value=cancel]').addEventListener('click', () => error.hidden ? close() : dialog.close())
+  form.addEventListener('submit', event => {
+    event.preventDefault()
+    const entries = acl.entries()
+    if (!isEdited()) return send(byDefault ? [] : entries) // without entries, the server applies the default
+    if (!entries.length) return fail('An ACL needs at least one entry.')
+    const warning = lockoutWarning(byDefault ?? openACL, entries)
+    if (!warning) return send(entries)
+    confirmACL({ question: 'Create the znode with this ACL?', answer: 'Create anyway', path: join(path, form.name.value), before: offered, after: entries, warning },
+      () => send(entries))
+  })
+  return form
+}
+
+const describeDefault = acl => acl.join() === openACL.join() ? 'By default, the new znode is open to everyone.' : 'By default, the new znode gets the ACL of its parent.'

@@ -38,8 +38,7 @@ func (z *zooCfg) directory(key string) string {
 	// The server's own files count first, then ZooKeeper's, and last the number of an emptied member.
 	for _, evidence := range []string{"identity", "zabkeeper", "version-2", "myid"} {
 		found := slices.DeleteFunc(slices.Clone(names), func(dir string) bool {
-			_, err := os.Stat(filepath.Join(dir, evidence))
-			return err != nil
+			return !hasContent(filepath.Join(dir, evidence))
 		})
 		if len(found) == 0 {
 			continue
@@ -51,4 +50,15 @@ func (z *zooCfg) directory(key string) string {
 		return found[0]
 	}
 	return written
+}
+
+// hasContent reports whether a path exists, and is not an empty directory. ZooKeeper's shell scripts
+// create an empty version-2 under the name as it is written, which Java then does not use.
+func hasContent(path string) bool {
+	entries, err := os.ReadDir(path)
+	if err == nil {
+		return len(entries) > 0
+	}
+	_, err = os.Stat(path)
+	return err == nil
 }

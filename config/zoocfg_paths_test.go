@@ -40,12 +40,15 @@ func TestDirectoryThatJavaWouldFind(t *testing.T) {
 		{"données", "donnÃ©es/identity données/myid", "donnÃ©es"},
 		{"données", "données/identity donnÃ©es/version-2", "données"},
 		{"données", "données/version-2 donnÃ©es/version-2", "données"},
+		{"données", "données/version-2/ données/myid donnÃ©es/version-2/log.1", "donnÃ©es"},
 		{"donn\xe9es", "données/version-2", "données"},
 	} {
 		t.Chdir(t.TempDir())
 		for entry := range strings.FieldsSeq(c.entries) {
 			require.NoError(t, os.MkdirAll(filepath.Dir(entry), 0o700))
-			require.NoError(t, os.WriteFile(entry, []byte("1"), 0o600))
+			if !strings.HasSuffix(entry, "/") {
+				require.NoError(t, os.WriteFile(entry, []byte("1"), 0o600))
+			}
 		}
 		require.NoError(t, os.WriteFile("zoo.cfg", []byte("clientPort=2181\ndataDir="+c.written+"\ndataLogDir="+c.written), 0o600))
 		config, _, _, err := LoadZooCfg("zoo.cfg")

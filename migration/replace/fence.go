@@ -47,7 +47,7 @@ func (o *Options) writeFence(end files.End) error {
 func (o *Options) blockNextLog(end files.End) error {
 	next := filepath.Join(o.logs(), end.NextLog())
 	if _, err := o.fs().Stat(next); err != nil { // ZooKeeper may have begun that log before a crash
-		if err := o.fs().MkdirAll(next); err != nil {
+		if err := o.fileSystemFor(o.logs()).MkdirAll(next); err != nil {
 			return err
 		}
 	}
@@ -96,14 +96,26 @@ func (a folderOwnerFS) Create(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = os.Chmod(name, 0o644)
-	if user, group := ownerOf(a.folder); err == nil && os.Geteuid() == 0 && user >= 0 {
-		err = os.Chown(name, user, group)
-	}
-	if err != nil {
+	if err := a.share(name, 0o644); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
+}
+
+// MkdirAll implements vfs.FS.
+func (a folderOwnerFS) MkdirAll(dir string) error {
+	if err := a.FS.MkdirAll(dir); err != nil {
+		return err
+	}
+	return a.share(dir, 0o755)
+}
+
+func (a folderOwnerFS) share(name string, mode os.FileMode) error {
+	err := os.Chmod(name, mode)
+	if user, group := ownerOf(a.folder); err == nil && os.Geteuid() == 0 && user >= 0 {
+		err = os.Chown(name, user, group)
+	}
+	return err
 }
 
 // ownerOf returns the user and group of a folder, or -1 if the system has none.

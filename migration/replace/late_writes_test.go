@@ -51,8 +51,11 @@ func TestIdleZooKeeperCannotWriteAfterTheTakeover(t *testing.T) {
 	z := runZooKeeper(t, opts)
 	require.NoError(t, opts.Standalone())
 	require.Error(t, z.openSession())
+	block, err := os.Stat(filepath.Join(opts.logs(), files.LogName(z.last)))
+	require.NoError(t, err)
+	require.EqualValues(t, 0o555, block.Mode()&0o555, "a backup job or an import reads the folder as another user")
 	require.NoError(t, opts.CheckLateWrites())
-	_, _, err := opts.load()
+	_, _, err = opts.load()
 	require.NoError(t, err, "the block is no log")
 }
 

@@ -61,7 +61,7 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 		Example: `  zabkeeper status 10.0.0.1:2181
   zabkeeper status --nodes nodes.txt
   zabkeeper status --nodes nodes.txt --watch
-  until zabkeeper status --may-stop 2; do [ $? != 4 ] || break; sleep 1; done`,
+  (until zabkeeper status --may-stop 2; do [ $? != 4 ] || exit 4; sleep 1; done)`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := checkStopFlag(mayStop); err != nil {
 				return err

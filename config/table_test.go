@@ -120,7 +120,7 @@ func TestChanges(t *testing.T) {
 	require.NoError(t, err)
 	want := []string{`mine:2: "2 b 1 2 3": the cluster has server.2=old:2:1:participant;3; restart the servers with this table to change it`,
 		`mine:3: "4 d 1 2 3": server 4 is not a member of the cluster; restart the servers with this table to add it`,
-		`mine: "server.3=c:2:1:participant;3": this member of the cluster is missing; add it to this table if it is to stay, unless it has joined by command`}
+		`mine: "server.3=c:2:1:participant;3": this member of the cluster is missing; an edit removes it if the previous table listed it, so add its row if it is to stay`}
 	var got []string
 	for _, p := range table.Changes(members) {
 		got = append(got, p.String())

@@ -99,7 +99,8 @@ func (r *Row) line() string {
 // Changes lists how the members of a running cluster differ from the table.
 func (t *Table) Changes(members []wire.EnsembleServer) []Problem {
 	var differences Problems
-	const fixToAdd, fixToKeep = "restart the servers with this table to add it", "add it to this table if it is to stay, unless it has joined by command"
+	const fixToAdd = "restart the servers with this table to add it"
+	const fixToKeep = "an edit removes it if the previous table listed it, so add its row if it is to stay"
 	for i := range t.Rows {
 		r := &t.Rows[i]
 		at := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == r.ID })

@@ -149,6 +149,26 @@ func TestJoinedVotersNeedNoTable(t *testing.T) {
 	require.Equal(t, nodetable.Wait, s.Next().Action, "server 4 has a row, but does not run with the table")
 }
 
+func TestGroupsWaitForTheRowsOfJoinedVoters(t *testing.T) {
+	row := func(id zxid.ServerID, group uint16) nodetable.Row {
+		return nodetable.Row{ID: id, Voter: true, Vote: quorum.Vote{Group: group}}
+	}
+	s := nodetable.Situation{
+		Self:     1,
+		Table:    nodetable.Table{Hash: 7, Rows: []nodetable.Row{row(1, 1), row(2, 2), row(3, 3)}},
+		Members:  []nodetable.Row{row(1, 0), row(2, 0), row(3, 0), row(4, 0)},
+		Follows:  6,
+		Unlisted: []zxid.ServerID{4},
+		Connected: []nodetable.Server{
+			{ID: 1, Table: 7, Votes: true}, {ID: 2, Table: 7, Votes: true}, {ID: 3, Table: 7, Votes: true}, {ID: 4, Votes: true},
+		},
+	}
+	require.Equal(t, nodetable.Wait, s.Next().Action)
+	require.Equal(t, []zxid.ServerID{4}, s.Request().Awaits)
+	s.Table.Rows = append(s.Table.Rows, row(4, 3))
+	require.Equal(t, s.Table.Rows, s.Next().Rows)
+}
+
 // Two tables that ask for different voters must not take turns: a quorum of the new voters needs the table too.
 func TestTableNeedsTheNewVoters(t *testing.T) {
 	s := leaderWithEditedTable(t, 1, 2, 3)

@@ -190,9 +190,9 @@ func (s *Situation) newQuorumHasTable(wanted []Row) bool {
 	})
 }
 
-// Wanted returns the members that the node table asks for. Unlisted members stay. If an earlier release has changed the members since the
-// cluster was bootstrapped, it is not known which table they match. In that case the table can only add servers or
-// change their addresses.
+// Wanted returns the members that the node table asks for. Unlisted members stay. If an earlier release has changed the
+// members since the cluster was bootstrapped, it is not known which table they match. In that case the table can only
+// add servers or change their addresses.
 func (s *Situation) Wanted() []Row {
 	wanted := slices.Clone(s.Table.Rows)
 	for _, id := range s.Unlisted {
@@ -222,8 +222,15 @@ func (s *Situation) Wanted() []Row {
 // awaited returns the voters that the change has to wait for: it waits for each voter that is new or has another
 // address, until that voter is up to date and runs with this server's table. Without this wait, an address that is
 // wrong in all tables would cost the cluster a vote (rule new-rows-at-hand).
+//
+// A table with groups also waits for each voter that lacks a row and a group, because such voters would count as one more group.
 func (s *Situation) awaited(wanted []Row) (ids []zxid.ServerID) {
+	hasGroups := slices.ContainsFunc(s.Table.Rows, func(r Row) bool { return r.Voter && r.Vote.Group != 0 })
 	for _, row := range wanted {
+		if hasGroups && row.Voter && row.Vote.Group == 0 && find(s.Table.Rows, row.ID) == nil {
+			ids = append(ids, row.ID)
+			continue
+		}
 		if !row.Voter || row.ID == s.Self {
 			continue
 		}

@@ -64,6 +64,7 @@ func Check(ctx context.Context, f Flags, textOnly, clientsKnowAll bool) (t *conf
 		return t, "", warnings, err
 	}
 	p.keepDataDirectory()
+	warnings = append(warnings, p.rejoinWarning()...)
 	if skipped := p.skipUnusableLine(ctx); skipped != nil {
 		warnings = append(warnings, *skipped)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/migration/standin"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 func TestFilesOfAnotherUser(t *testing.T) {
@@ -75,4 +76,32 @@ func TestAutocreate(t *testing.T) {
 			require.Equal(t, !isNew, o.NoBootstrap, entry)
 		}
 	}
+}
+
+func TestMembersNextToTheDataDirectory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	members, err := wire.ParseEnsemble("server.1=127.0.0.1:2888:3888;2181\nserver.2=127.0.0.2:2888:3888;2181\n")
+	require.NoError(t, err)
+	const file, operators = "data.nodes", "1 127.0.0.1 3888 2888 2181\n"
+	p := resolveZooCfg(t, "dataDir=data\n")
+
+	require.NoError(t, os.WriteFile(file, []byte(operators), 0o600))
+	require.NoError(t, p.whyNoBootstrap())
+	require.NoError(t, storeMembers(file, 1, members[:1]))
+	require.ErrorContains(t, storeMembers(file, 1, members), "not this server's file")
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Equal(t, operators, string(text))
+
+	require.NoError(t, os.Remove(file))
+	require.NoError(t, storeMembers(file, 1, members))
+	require.ErrorContains(t, p.whyNoBootstrap(), "lists the cluster of this server")
+	require.Equal(t, "no data, so the server does not start", p.describeData())
+
+	require.NoError(t, os.WriteFile("server.toml", []byte(`data = "data"`), 0o600))
+	_, _, warnings, _ := Check(t.Context(), Flags{Settings: "server.toml"}, false, false) // the default port may be in use
+	require.Contains(t, fmt.Sprint(warnings), "so it copies the data from there")
+
+	require.NoError(t, storeMembers(file, 1, members[:1]))
+	require.NoError(t, p.whyNoBootstrap())
 }

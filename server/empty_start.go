@@ -2,9 +2,7 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
@@ -44,24 +43,51 @@ func (p *Plan) forbiddenCreation() error {
 		return nil
 	}
 	return fmt.Errorf("%s has no data, and %s=false forbids an empty tree. Mount the disk. "+
-		"Only if this server or its whole cluster is new, create the file %s", c.Data, c.NoAutocreate, marks[1])
+		"Only if this server or its whole cluster is new, create the file %s, and start the server again", c.Data, c.NoAutocreate, marks[1])
 }
 
-// withEarlierCluster handles a server without data whose settings list no other server, although
-// its cluster has grown by command. It returns a plan that joins that cluster, or p for any other server.
-func (p *Plan) withEarlierCluster(ctx context.Context) (*Plan, error) {
+// A server whose settings list no other server may belong to a cluster that has grown by command.
+// It then keeps the members next to its data directory, where they outlast the loss of its data.
+
+const resetAdvice = "to begin a new cluster with an empty tree instead, delete that file"
+
+// lostData says that this server has lost the data of a grown cluster, or is "" if it has not.
+func (p *Plan) lostData() string {
 	file := joinedTable.pathNextToDataDir(p.Config.Data)
-	if !p.remembersMembers() || isMissing(file) || !p.lacksData() {
+	if !p.remembersMembers() || !isStoredTable(file) || !p.lacksData() {
+		return ""
+	}
+	return fmt.Sprintf("%s has no data, but %s lists the cluster of this server", p.Config.Data, file)
+}
+
+// canJoin reports whether the settings can be combined with --join.
+func (p *Plan) canJoin() bool { return p.ZooCfg == "" && p.Config.Nodes == "" }
+
+// unreachableCluster returns an explanation if the server has lost its data, and cannot rejoin by itself.
+func (p *Plan) unreachableCluster() error {
+	if lost := p.lostData(); lost != "" && !p.canJoin() {
+		return fmt.Errorf("%s; mount the disk, or add the other members to the settings; %s", lost, resetAdvice)
+	}
+	return nil
+}
+
+// rejoinWarning returns a warning if the server has lost its data, and rejoins its cluster.
+func (p *Plan) rejoinWarning() config.Problems {
+	if lost := p.lostData(); lost != "" && p.canJoin() {
+		return config.Problems{{What: lost + ", so it copies the data from there", Fix: resetAdvice}}
+	}
+	return nil
+}
+
+// withEarlierCluster returns the plan with which a server rejoins its cluster, or p for any other server.
+func (p *Plan) withEarlierCluster(ctx context.Context) (*Plan, error) {
+	warning := p.rejoinWarning()
+	if warning == nil {
 		return p, nil
 	}
-	fact := fmt.Sprintf("%s has no data, but %s lists the cluster of this server", p.Config.Data, file)
-	const reset = "to begin a new cluster with an empty tree instead, delete that file"
-	if p.ZooCfg != "" || p.Config.Nodes != "" {
-		return p, fmt.Errorf("%s; mount the disk, or add the other members to the settings; %s", fact, reset)
-	}
-	t, err := config.LoadTable(file)
+	t, err := config.LoadTable(joinedTable.pathNextToDataDir(p.Config.Data))
 	if err != nil {
-		return p, fmt.Errorf("%w\n%s; mount the disk, or start with --join; %s", err, fact, reset)
+		return p, fmt.Errorf("%w\n%s; mount the disk, or start with --join; %s", err, p.lostData(), resetAdvice)
 	}
 	var addresses []string
 	for _, row := range t.Rows {
@@ -75,7 +101,7 @@ func (p *Plan) withEarlierCluster(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return joining, err
 	}
-	joining.Warnings = append(joining.Warnings, config.Problem{What: fact + ", so it copies the data from there", Fix: reset})
+	joining.Warnings = append(joining.Warnings, warning...)
 	return joining.withCurrentMembers(ctx), nil
 }
 
@@ -107,10 +133,19 @@ func (p *Plan) rememberMembers(n *node.Node, changed <-chan struct{}, log zerolo
 func storeMembers(file string, id uint32, members []wire.EnsembleServer) error {
 	own := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == id })
 	if own >= 0 && len(members) > 1 {
+		if !isMissing(file) && !isStoredTable(file) {
+			return fmt.Errorf("%s is not this server's file; give it another name", file)
+		}
 		return atomicfile.WriteFile(file, tableText(config.RowOf(&members[own]), members), joinedTable.mode)
 	}
-	if _, err := os.Stat(file); len(members) == 0 || errors.Is(err, fs.ErrNotExist) {
+	if len(members) == 0 || !isStoredTable(file) {
 		return nil
 	}
 	return os.Remove(file)
+}
+
+// isStoredTable reports whether a server has written the file. An operator's node table may have the same name.
+func isStoredTable(file string) bool {
+	text, err := textfile.Read(file)
+	return err == nil && strings.HasSuffix(string(text), storedTableNote)
 }

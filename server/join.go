@@ -293,9 +293,12 @@ func tableText(own config.Row, members []wire.EnsembleServer) []byte {
 			t.Rows = append(t.Rows, config.RowOf(&s))
 		}
 	}
-	return []byte(t.Text() + "# Written when this server joined its cluster. The first row is its own.\n" +
-		"# Once it is a member, the configuration in the log applies instead.\n")
+	return []byte(t.Text() + storedTableNote)
 }
+
+// storedTableNote ends each node table that a server stores for itself, and tells it from an operator's.
+const storedTableNote = "# Written when this server joined its cluster. The first row is its own.\n" +
+	"# Once it is a member, the configuration in the log applies instead.\n"
 
 // chooseRow returns the row of a server that joins for the first time, and its token, which may be "".
 func (f Flags) chooseRow(ctx context.Context, cluster remote.Cluster, contact *remote.Self, data string) (config.Row, string, error) {

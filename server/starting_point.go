@@ -34,7 +34,7 @@ func (p *Plan) describeData() string {
 		return "unknown"
 	case p.outdatedFiles() != nil:
 		return "only ZooKeeper's outdated files, which the server does not use"
-	case p.forbiddenCreation() != nil && len(p.Table.Rows) == 1:
+	case p.whyNoBootstrap() != nil && len(p.Table.Rows) == 1:
 		return "no data, so the server does not start"
 	case owner == replace.ZooKeeper:
 		return "ZooKeeper's data"

@@ -46,7 +46,7 @@ func (l *lockedCommand) defaultACL(ctx context.Context, c *client.Client) ([]cli
 	if op, ok := errors.AsType[*client.OpError](err); ok {
 		return nil, &client.OpError{Op: "create a participant of", Path: l.path, Err: op.Err}
 	}
-	refusal, refused := errors.AsType[*defaultacl.Refusal](err)
+	refusal, refused := errors.AsType[*defaultacl.RefusalError](err)
 	switch {
 	case !refused:
 		return acl, err

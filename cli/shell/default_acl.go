@@ -81,7 +81,7 @@ func (sh *shell) createWithParents(ctx context.Context, chooser *defaultacl.Choo
 			return created, stat, err
 		}
 		acl, err := chooser.For(ctx, path)
-		if _, refused := errors.AsType[*defaultacl.Refusal](err); refused && o.ACL != nil {
+		if _, refused := errors.AsType[*defaultacl.RefusalError](err); refused && o.ACL != nil {
 			acl, err = o.ACL, nil
 		}
 		if err == nil {
@@ -95,7 +95,7 @@ func (sh *shell) createWithParents(ctx context.Context, chooser *defaultacl.Choo
 
 // adviseACL adds to a refusal of the default ACL how to give another one.
 func adviseACL(err error, how string) error {
-	if _, refused := errors.AsType[*defaultacl.Refusal](err); !refused {
+	if _, refused := errors.AsType[*defaultacl.RefusalError](err); !refused {
 		return err
 	}
 	return fmt.Errorf("%w; %s: auth::cdrwa admits only your login, and world:anyone:cdrwa everyone", err, how)

@@ -225,7 +225,7 @@ func (t *transaction) chooseACLs(ctx context.Context, zk *client.Client) error {
 		if op, ok := errors.AsType[*client.OpError](err); ok && !isUnanswered(err) && !errors.Is(err, client.ErrNotSent) {
 			return o.failed(client.Describe(op.Err))
 		}
-		if _, refused := errors.AsType[*defaultacl.Refusal](err); refused {
+		if _, refused := errors.AsType[*defaultacl.RefusalError](err); refused {
 			return o.failed(adviseACL(err, "give an ACL after DATA").Error())
 		}
 		if err != nil {

@@ -246,7 +246,7 @@ func (p *planner) inheritedACL(ctx context.Context, path string) (acl []client.A
 		acl, err = p.chooser.For(ctx, join(p.Root, path))
 		return err
 	})
-	if refusal, refused := errors.AsType[*defaultacl.Refusal](err); refused {
+	if refusal, refused := errors.AsType[*defaultacl.RefusalError](err); refused {
 		return nil, unusableError(refusal.Error() + `; log in with --auth, or give the line an ACL, such as "acl":["auth::cdrwa"]`)
 	}
 	if acl == nil {

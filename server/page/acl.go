@@ -47,7 +47,7 @@ func writeACL(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 // defaultACL returns the ACL that 'zabkeeper create' would give a new node.
 func defaultACL(ctx context.Context, c *client.Client, znode string) ([]client.ACL, error) {
 	acl, err := defaultacl.New(c, defaultacl.ForData).For(ctx, znode)
-	if errors.As(err, new(*defaultacl.Refusal)) {
+	if errors.As(err, new(*defaultacl.RefusalError)) {
 		return nil, fmt.Errorf("%w: %w", errNoDefaultACL, err)
 	}
 	if acl == nil {

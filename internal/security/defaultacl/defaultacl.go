@@ -3,7 +3,7 @@
 //
 // Contract: the znode takes the ACL of its nearest existing parent, unless that parent is open or
 // is the cluster's root. The recipes' mark and an import's temporary entries are left out. If the
-// ACL cannot be read, has hidden digests, or would lock the client out, the result is a Refusal.
+// ACL cannot be read, has hidden digests, or would lock the client out, the result is a RefusalError.
 // Servers and the client library never apply this rule, because ZooKeeper does not.
 package defaultacl
 
@@ -25,13 +25,13 @@ const (
 	ForFolder = wire.PermRead | wire.PermCreate | wire.PermDelete // the path of a recipe
 )
 
-// Refusal says why a new znode cannot take its parent's ACL. The caller adds how to give another one.
-type Refusal struct {
+// RefusalError says why a new znode cannot take its parent's ACL. The caller adds how to give another one.
+type RefusalError struct {
 	Parent string // with the chroot
 	reason string
 }
 
-func (r *Refusal) Error() string {
+func (r *RefusalError) Error() string {
 	return fmt.Sprintf("cannot copy the ACL of %s, because %s", r.Parent, r.reason)
 }
 
@@ -65,7 +65,7 @@ func New[C Client[C]](zk C, need wire.Perms) *Chooser {
 }
 
 // For returns the ACL for a new znode and its missing parents, or nil if they are open. The caller
-// must not change it. Any error other than a *Refusal is one that the create would meet too.
+// must not change it. Any error other than a *RefusalError is one that the create would meet too.
 func (c *Chooser) For(ctx context.Context, target string) ([]wire.ACL, error) {
 	if !isValid(target) { // the create reports that
 		return nil, nil
@@ -95,7 +95,7 @@ func (c *Chooser) For(ctx context.Context, target string) ([]wire.ACL, error) {
 		nearest.reason = "it would lock you out"
 	}
 	if nearest.reason != "" {
-		return nil, &Refusal{Parent: path.Join(c.zk.Chroot(), nearest.path), reason: nearest.reason}
+		return nil, &RefusalError{Parent: path.Join(c.zk.Chroot(), nearest.path), reason: nearest.reason}
 	}
 	nearest.usable = true
 	return nearest.acl, nil

@@ -34,5 +34,5 @@ type Node struct {
 // ErrInput says that the input of an import is not an export.
 var ErrInput = errors.New("this is not an exported node")
 
-// concurrencyMax is how many nodes are read at a time.
+// concurrencyMax is how many nodes a step works on at a time, unless it is a walk, which has its own limits.
 const concurrencyMax = 64

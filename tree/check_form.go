@@ -6,6 +6,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
+// AsLogged returns the body that servers log for a write which they have accepted. It does not change the argument.
+func AsLogged(op wire.OpCode, body []byte) []byte {
+	body = bytes.Clone(body)
+	CheckForm(op, body, Identities{}, 0) // only its changes matter here
+	return EraseAuthIDs(op, body)
+}
+
 // CheckForm checks everything about a client's write that does not depend on the state, in ZooKeeper's order. If it
 // passes, Apply does not refuse the operation for its form either. CheckForm may change body: see lowerLimit
 // and ignoreContainerFlag.

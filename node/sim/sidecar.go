@@ -54,7 +54,7 @@ func (c *client) ledgerOptions() conntrack.Options {
 	o := conntrack.Options{
 		Memory:         &ledgerMemory{},
 		PipelineWrites: c.w.params.sidecars.pipelineWrites,
-		EraseAuthIDs:   tree.EraseAuthIDs,
+		AsLogged:       tree.AsLogged,
 	}
 	if t, isTenant := c.user.(*tenant); isTenant {
 		o.Credentials = credentialsOf(t.team)

@@ -30,5 +30,5 @@ func TestLedgersGetTheBalancersOptions(t *testing.T) {
 		list := wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "auth", ID: id}})
 		return wire.AppendInt(list.Append(wire.AppendString(nil, "/a")), -1)
 	}
-	require.Equal(t, setACL(""), o.EraseAuthIDs(wire.OpSetACL, setACL("app:secret")), "a receipt is for the write as servers store it")
+	require.Equal(t, setACL(""), o.AsLogged(wire.OpSetACL, setACL("app:secret")), "a receipt is for the write as servers store it")
 }

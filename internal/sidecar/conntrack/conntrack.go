@@ -26,8 +26,8 @@ type Options struct {
 	// PipelineWrites sends a write even while earlier reads await their replies. If the server applies the write and is
 	// then lost, the connection ends, because no other server can answer those reads from the state before the write.
 	PipelineWrites bool
-	// EraseAuthIDs changes the body of a write as servers do. It must be tree.EraseAuthIDs, which is in a higher layer.
-	EraseAuthIDs func(op wire.OpCode, body []byte) []byte
+	// AsLogged changes the body of a write as servers do. It must be tree.AsLogged, which is in a higher layer.
+	AsLogged func(op wire.OpCode, body []byte) []byte
 }
 
 // Ledger is the state of one client connection that a balancer needs in order to move it to another server.

@@ -54,6 +54,22 @@ func TestWriteWithAPasswordInItsACLGetsItsReceipt(t *testing.T) {
 	}
 }
 
+func TestPlainCreateWithTheContainersFlagGetsItsReceipt(t *testing.T) {
+	create := func(flags int32) []byte {
+		list := wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "world", ID: "anyone"}})
+		return wire.AppendInt(list.Append(wire.AppendString(wire.AppendString(nil, "/a"), "data")), flags)
+	}
+	const persistent, container = 0, 4
+	for _, storedFlags := range []int32{persistent, container} { // servers before 0.17.0 store the flag
+		c := open(t)
+		c.send(request(1, wire.OpCreate, create(container)))
+		c.moveOn()
+		fingerprint := wire.AppendLong(nil, resume.Fingerprint(wire.OpCreate, create(storedFlags)))
+		c.expect(ok(1, 101), reply(resume.XidReceipt, 101, wire.OK, fingerprint), caughtUp(110))
+		require.Empty(t, c.Unsent())
+	}
+}
+
 func TestReceiptOfAnotherWriteEndsTheConnection(t *testing.T) {
 	c := open(t)
 	c.send(write(1, "refused without a transaction"), write(2, "b"))

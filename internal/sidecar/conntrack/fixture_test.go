@@ -35,7 +35,7 @@ type connection struct {
 func open(t *testing.T) *connection {
 	t.Helper()
 	c := &connection{t: t, shared: limitedMemory{limit: 64 << 20}}
-	c.Ledger, _ = Open(wire.ConnectRequest{}, greeting(opened), Options{Memory: &c.shared, EraseAuthIDs: tree.EraseAuthIDs}, 0)
+	c.Ledger, _ = Open(wire.ConnectRequest{}, greeting(opened), Options{Memory: &c.shared, AsLogged: tree.AsLogged}, 0)
 	require.NotNil(t, c.Ledger)
 	t.Cleanup(func() {
 		c.Close()

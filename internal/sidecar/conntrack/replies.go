@@ -134,14 +134,14 @@ func (l *Ledger) receipt(h wire.ReplyHeader, frame []byte) (forClient []byte, en
 	return l.reply(h, frame)
 }
 
-// hasFingerprint reports whether a receipt's fingerprint belongs to a request. Servers compute it from the transaction.
-// That lacks the text after "auth:" in an ACL, unless a server before 0.14.0 has accepted the write.
+// hasFingerprint reports whether a receipt's fingerprint belongs to a request. Servers compute it from the transaction,
+// which can differ from the request: it lacks the text after "auth:" in an ACL, for example. Older servers change less.
 func (l *Ledger) hasFingerprint(request []byte, fingerprint int64) bool {
 	op, body := opOf(request), request[requestHeadBytes:]
 	if fingerprint == resume.Fingerprint(op, body) {
 		return true
 	}
-	return fingerprint == resume.Fingerprint(op, l.options.EraseAuthIDs(op, body))
+	return fingerprint == resume.Fingerprint(op, l.options.AsLogged(op, body))
 }
 
 // event handles a watch event.

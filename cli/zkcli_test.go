@@ -171,6 +171,7 @@ func TestLinkOverlooksMistakesOnlyInReads(t *testing.T) {
 	for _, test := range [][2]string{
 		{"-server ADDRESS -cmd set /a other"},
 		{"-server ADDRESS -Dx=y", "set /a other\n"},
+		{"-server ADDRESS -Dx=y", "get /a\nset /a other\nquit\n"},
 		{"-server ADDRESS,no-port.invalid: set /a other"},
 		{"-server= set /a other"},
 		{"-server ADDRESS set /a other words"},

@@ -157,7 +157,7 @@ command line, 3 if no server could be reached.`,
 func (sh *shell) checkOwnFlags(cmd *cobra.Command, words []string) error {
 	findings := flagcheck.Postponed(cmd.Context())
 	if len(words) == 0 {
-		sh.refusedFlag = findings.Refusal(flagcheck.Writes)
+		sh.refusedFlag = asUsageError(findings.Refusal(flagcheck.Writes))
 		return findings.Enforce(sh.Stderr, flagcheck.Reads)
 	}
 	if commandNamed(words[0]).flags == nil {

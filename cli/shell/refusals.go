@@ -60,7 +60,10 @@ func (sh *shell) checkTarget(c *command, in *input) error {
 	if !sh.isStrict(c) {
 		return nil
 	}
-	err := cmp.Or(sh.refusedFlag, sh.emptyCluster, c.emptyArgument(in))
+	if sh.refusedFlag != nil {
+		return sh.refusedFlag
+	}
+	err := cmp.Or(sh.emptyCluster, c.emptyArgument(in))
 	// A path that keeps its slashes is invalid anyway. Scripts compare the text of that error, so it stays.
 	if keepsError := !c.trimsSlashes() && (sh.mode == script || sh.link.active); !keepsError {
 		err = cmp.Or(err, c.emptyName(in))

@@ -96,6 +96,9 @@ func (sh *shell) reasonToStop(line string, err error) (status int, reason error)
 		return console.StatusFailed, errors.New("a multi has failed")
 	case errors.Is(err, errInterrupted):
 		return console.StatusFailed, errInterrupted
+	// No later write could run either, and the link's exit status would be that of the last line, such as quit.
+	case errors.Is(err, sh.refusedFlag):
+		return console.StatusFailed, errors.New("the command line has a mistake")
 	case sh.strict:
 		return console.StatusFailed, errors.New("--strict stops at the first error")
 	}

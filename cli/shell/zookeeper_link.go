@@ -138,7 +138,7 @@ func (sh *shell) checkTolerated(words []string) error {
 	if len(words) > 0 && commandNamed(words[0]).changesCluster() {
 		return refusal
 	}
-	sh.refusedFlag = cmp.Or(sh.refusedFlag, refusal)
+	sh.refusedFlag = cmp.Or(sh.refusedFlag, asUsageError(refusal))
 	_, _ = fmt.Fprintf(sh.Stderr, "warning: ignored, as in ZooKeeper's shell: %s\n", mistakes)
 	return nil
 }

@@ -35,7 +35,7 @@ func TestWarningsOfTheDisksLimit(t *testing.T) {
 		{105_000, false, time.Hour, `"message":"the tree takes`},
 		{105_000, false, time.Second, ""},
 		{1_000_000, false, 0, ""}, // a tree that hovers at the threshold must not fill the log
-		{105_000, true, time.Hour, "other files fill the disk"},
+		{105_000, true, time.Hour, `"message":"other files fill the disk`},
 		{1_000_000, false, time.Hour, "no longer near the limit"},
 		{1_000_000, false, time.Hour, ""},
 	} {

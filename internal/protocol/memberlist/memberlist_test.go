@@ -32,6 +32,8 @@ func TestZooKeeperFiles(t *testing.T) {
 		{"a reconfig has added a server", "server.1=a:1:2", Files{Reconfig: true}, stored, bare + "200000000"},
 		{"a server was added to lines with ports", "server.1=a:1:2;a:2181", Files{Reconfig: true}, stored, stored},
 		{"only some lines have ports", "server.1=a:1:2;2181,server.2=b:1:2:observer", Files{}, stored, bare + "0"},
+		{"ports in lines on loopback", "server.1=localhost:1:2;localhost:2181", Files{Reconfig: true}, local, local},
+		{"a reconfig has changed a port", "server.1=a:1:2;2180,server.2=b:1:2:observer;b:2181", Files{Reconfig: true}, stored, stored},
 		{"a reconfig has added a port", "server.1=a:1:2", Files{Reconfig: true}, "server.1=a:1:2:participant;2181\nversion=1",
 			"server.1=a:1:2:participant;0.0.0.0:2181\nversion=1"},
 	} {
@@ -120,6 +122,12 @@ func TestNoListIsPartial(t *testing.T) {
 			require.NotEqual(t, 1, strings.Count(shown, ";"), "%q with %+v", shown, policy.ZooKeeper)
 		}
 	}
+}
+
+func TestSameHost(t *testing.T) {
+	require.True(t, SameHost("zk1.example", "ZK1.Example"))
+	require.True(t, SameHost("::1", "0:0:0:0:0:0:0:1"))
+	require.False(t, SameHost("zk1", "zk2"))
 }
 
 func TestSameAddresses(t *testing.T) {

@@ -2,11 +2,13 @@ package migration
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -39,6 +41,8 @@ type Comparison struct {
 }
 
 const (
+	// sides is the number of clusters, which are read concurrently.
+	sides = 2
 	// Znodes that differ are read again together, when there are this many, or when the first has waited this long.
 	suspectsMax    = 1 << 15
 	suspectWaitMax = 10 * time.Second
@@ -58,6 +62,7 @@ func (c *Comparison) Run(ctx context.Context, each func(Difference) error) error
 		roots := r.roots
 		r.roots = nil
 		err := parallel.Walk[string, nodeResult]{
+			Requests: sides,
 			Read: func(path string, budget *parallel.Budget) (nodeResult, []string, error) {
 				result, err := c.node(ctx, path, budget)
 				return result, result.children, err
@@ -117,6 +122,7 @@ func (r *diffRun) settle(ctx context.Context) error {
 		suspects := r.suspects
 		r.suspects = nil
 		err := parallel.Walk[suspect, nodeResult]{
+			Requests: sides,
 			Read: func(s suspect, budget *parallel.Budget) (nodeResult, []suspect, error) {
 				if pause := attemptPause - time.Since(s.readAt); pause > 0 && !wait.For(pause, ctx.Done()) {
 					return nodeResult{}, nil, ctx.Err()
@@ -173,17 +179,14 @@ func (c *Comparison) node(ctx context.Context, path string, budget *parallel.Bud
 	if describesCluster(c.A, path) && describesCluster(c.B, path) {
 		return r, nil
 	}
-	// Expect the second znode to be as large as the first, so that the first is rarely fetched in vain.
-	first := 0
-	a, err := view(ctx, c.A, path, func(bytes int) error {
-		first = bytes
-		return budget.Reserve(2 * bytes)
-	})
-	if err != nil {
-		return r, err
-	}
-	b, err := view(ctx, c.B, path, func(bytes int) error { return budget.Reserve(first + bytes) })
-	if err != nil {
+	var a, b nodeView
+	var errA, errB error
+	shared := sharedBudget{budget: budget}
+	var reading sync.WaitGroup
+	reading.Go(func() { b, errB = view(ctx, c.B, path, shared.reserve) })
+	a, errA = view(ctx, c.A, path, shared.reserve)
+	reading.Wait()
+	if err := cmp.Or(errA, errB); err != nil {
 		return r, err
 	}
 	r.what, r.hidden = c.difference(&a, &b), hidesDigests(&a, &b)
@@ -196,6 +199,24 @@ func (c *Comparison) node(ctx context.Context, path string, budget *parallel.Bud
 		}
 	}
 	return r, nil
+}
+
+// sharedBudget lets the two sides of a znode reserve their memory concurrently.
+type sharedBudget struct {
+	mu      sync.Mutex
+	budget  *parallel.Budget
+	earlier int   // the bytes of the side that has asked first
+	refusal error // it holds for both sides
+}
+
+// reserve expects the later side to be as large as the earlier one, so that the earlier one is rarely fetched in vain. Even
+// after a refusal it passes the sum on, so that the walk makes room for both.
+func (s *sharedBudget) reserve(bytes int) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.earlier = cmp.Or(s.earlier, bytes)
+	s.refusal = cmp.Or(s.refusal, s.budget.Reserve(s.earlier+bytes))
+	return s.refusal
 }
 
 // describesCluster reports whether a client's path, with its chroot, is one of the znodes in /zookeeper that differ

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// ReadsMax is how many reads a Walk runs at a time.
+// ReadsMax is how many requests the reads of a Walk have in flight together.
 const ReadsMax = 256
 
 const (
@@ -25,8 +25,10 @@ type Walk[K, V any] struct {
 	// DepthFirst visits a node's descendants before its next sibling. Otherwise the walk goes level by level, and reads
 	// a node only after it has visited the parent.
 	DepthFirst bool
-	// Read runs concurrently, and should have one request in flight at a time. Before it fetches something that may be
-	// large, it calls Budget.Reserve, and returns that method's error. The walk then calls it again later.
+	// Requests is how many requests one Read has in flight at a time, if that is more than one.
+	Requests int
+	// Read runs concurrently. Before it fetches something that may be large, it calls Budget.Reserve, and returns that
+	// method's error. The walk then calls it again later.
 	Read func(key K, budget *Budget) (value V, children []K, err error)
 	// Visit gets the result of Read in the caller's goroutine, while no read is running. Its error ends the walk.
 	Visit func(key K, value V, err error) error
@@ -85,13 +87,14 @@ type agenda[K, V any] struct {
 
 // Run visits the roots in their order, and all nodes below them.
 func (w Walk[K, V]) Run(roots ...K) error {
-	pool := NewPool(ReadsMax)
+	readsMax := max(1, ReadsMax/max(1, w.Requests))
+	pool := NewPool(readsMax)
 	defer pool.Close()
 	var a agenda[K, V]
 	var round []*step[K, V]
 	a.insert(nil, roots)
 	for a.first != nil {
-		round = a.plan(round[:0])
+		round = a.plan(round[:0], readsMax)
 		pool.For(len(round), func(i int) {
 			s := round[i]
 			s.value, s.children, s.err = w.Read(s.key, &s.budget)
@@ -130,9 +133,9 @@ func (a *agenda[K, V]) insert(after *step[K, V], keys []K) {
 }
 
 // plan appends the unread nodes that fit into the window. The first node always fits, so that the walk goes on.
-func (a *agenda[K, V]) plan(round []*step[K, V]) []*step[K, V] {
+func (a *agenda[K, V]) plan(round []*step[K, V], readsMax int) []*step[K, V] {
 	window, unheld := int64(windowBytes), heldBytesMax-a.held
-	for s := a.first; s != nil && window > 0 && len(round) < ReadsMax; s = s.next {
+	for s := a.first; s != nil && window > 0 && len(round) < readsMax; s = s.next {
 		if s.isRead {
 			window -= s.bytes()
 			continue

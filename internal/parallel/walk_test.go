@@ -4,8 +4,11 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -127,4 +130,25 @@ func TestWalkEndsAtTheFirstError(t *testing.T) {
 	}.Run(0, 1, 2, 3)
 	require.ErrorIs(t, err, failure)
 	require.Equal(t, []int{0, 1, 2}, visited)
+}
+
+func TestWalkCountsAllRequestsOfARead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var started atomic.Int32
+		release := make(chan struct{})
+		go func() {
+			synctest.Wait()
+			assert.EqualValues(t, ReadsMax/2, started.Load())
+			close(release)
+		}()
+		require.NoError(t, Walk[int, int]{
+			Requests: 2,
+			Read: func(int, *Budget) (int, []int, error) {
+				started.Add(1)
+				<-release
+				return 0, nil, nil
+			},
+			Visit: func(_, _ int, err error) error { return err },
+		}.Run(make([]int, ReadsMax)...))
+	})
 }

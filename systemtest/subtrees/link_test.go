@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -18,8 +19,8 @@ import (
 type link struct {
 	// delay makes every answer late.
 	delay time.Duration
-	// trips, if set, counts round trips. Answers that arrive while an earlier one is on its way share its round trip.
-	trips *atomic.Int64
+	// trips, if set, counts round trips.
+	trips *tripCounter
 	// cuts is called for each request. If it returns true, the server gets the request, but the
 	// client gets no further answer on that connection.
 	cuts func(wire.OpCode) bool
@@ -27,6 +28,23 @@ type link struct {
 	afterCut func()
 	// isDown is called for each new connection. If it returns true, that connection is closed.
 	isDown func() bool
+}
+
+// tripCounter counts how often a command waits. Answers that arrive while an earlier one is on its way, on any of the
+// command's connections, share its round trip.
+type tripCounter struct {
+	atomic.Int64
+	mu       sync.Mutex
+	tripEnds time.Time
+}
+
+func (c *tripCounter) record(answered time.Time, delay time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if answered.After(c.tripEnds) {
+		c.Add(1)
+		c.tripEnds = answered.Add(delay)
+	}
 }
 
 // listen returns an address that leads to target until the test ends.
@@ -106,16 +124,14 @@ func (l link) forwardAnswers(client, server net.Conn, cut <-chan struct{}) {
 	go func() {
 		defer close(chunks)
 		buffer := make([]byte, 64<<10)
-		var tripEnds time.Time
 		for {
 			n, err := server.Read(buffer)
 			if err != nil {
 				return
 			}
 			now := time.Now()
-			if l.trips != nil && now.After(tripEnds) {
-				l.trips.Add(1)
-				tripEnds = now.Add(l.delay)
+			if l.trips != nil {
+				l.trips.record(now, l.delay)
 			}
 			chunks <- chunk{append([]byte(nil), buffer[:n]...), now.Add(l.delay)}
 		}

@@ -5,9 +5,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,7 +24,7 @@ const smallMax = 1000
 type workbench struct {
 	server *server
 	znodes int
-	trips  atomic.Int64
+	trips  tripCounter
 	words  *strings.Replacer
 }
 
@@ -134,6 +134,13 @@ func TestRoundTrips(t *testing.T) {
 		t.Logf("%s: %d round trips, and %d for a plain walk", j.name, trips, plain[j.requests])
 		assert.LessOrEqual(t, trips, 4*plain[j.requests], j.name)
 	}
+}
+
+// TestRoundTripsOfDeepDiff: in a chain of znodes, no two reads share a round trip, apart from those of the two sides.
+func TestRoundTripsOfDeepDiff(t *testing.T) {
+	w := newWorkbench(t, false, "deep", 30, 20*time.Millisecond)
+	diff := jobs[slices.IndexFunc(jobs, func(j job) bool { return j.name == "diff" })]
+	assert.LessOrEqual(t, w.run(t, diff).trips, 4*w.walkPlainly(t, diff.requests).trips)
 }
 
 // TestRoundTripsOfCounters: raising one counter takes three round trips, which many counters share.

@@ -38,5 +38,11 @@ var differences = []Difference{
 	{Test, "TestCopyReadsAReplacedZnodeAgain", "", "an export has the sequence counters"},
 	{Test, "TestExportTellsNumbersThatAreNotSequential", "", "an export has the sequence counters"},
 	{Test, "TestImportOfHiddenDigestsFailsAndCanBeDeleted", "", "an import refuses hidden digests, unless it is told to accept them"},
+	{Test, "TestLockAfterALostAnswer", "", curatorsZnodes},
+	{Test, "TestReleaseRemovesALateZnode", "", curatorsZnodes},
+	{Test, "TestTryAndTimeout", "", curatorsZnodes},
+	{Test, "TestServiceSurvives", "", curatorsZnodes},
 	{Page, "docs/troubleshooting.md", `^until zabkeeper status --may-stop`, "the loop ends if the server may not come back"},
 }
+
+const curatorsZnodes = "a participant of a lock or an election also has znodes for Curator, and creates all in one multi"

@@ -2,6 +2,7 @@ package page
 
 import (
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -61,7 +62,10 @@ func TestACLOfANewChild(t *testing.T) {
 func TestDigestsNeedAHash(t *testing.T) {
 	f := newWritableFixture(t)
 	f.create("/app", client.CreateOptions{})
-	for _, id := range []string{"anna:tr0ub4dor", "anna:x", "anna:", "anna", "anna:tr0ub4dor:D/InIHSb7yEEbrWz8b9l71RjZJU="} {
+	for _, id := range []string{
+		"anna:tr0ub4dor", "anna:x", "anna:", "anna", "anna:tr0ub4dor:D/InIHSb7yEEbrWz8b9l71RjZJU=",
+		"anna:CorrectHorseBatteryStaple123", "anna:" + strings.Repeat("0f", 16), "anna:" + strings.Repeat("0f", 32), // valid base64
+	} {
 		entry := "digest:" + id + ":r"
 		for request, body := range map[string]string{
 			"PUT acl?path=/app&version=-1":             fmt.Sprintf(`["auth::cdrwa",%q]`, entry),
@@ -70,6 +74,10 @@ func TestDigestsNeedAHash(t *testing.T) {
 		} {
 			require.NotContains(t, string(f.want(anna, request, body, 400, "needs the hash")), "tr0ub4dor")
 		}
+	}
+	for _, length := range []int{20, 32, 64} {
+		hash := base64.StdEncoding.EncodeToString(make([]byte, length))
+		f.want(anna, "PUT acl?path=/app&version=-1", `["auth::cdrwa","digest:bob:`+hash+`:r"]`, 200, "")
 	}
 }
 

@@ -1,7 +1,6 @@
 package defaultacl
 
 import (
-	"crypto/sha1"
 	"encoding/base64"
 	"slices"
 	"strings"
@@ -49,12 +48,16 @@ func HidesDigests(acl []wire.ACL) (hidden bool) {
 	return hidden && EveryonesPerms(acl)&wire.PermAdmin == 0
 }
 
+// hashLengths are the bytes of SHA-1, SHA-2 and SHA-3, all of which a ZooKeeper server can use.
+var hashLengths = []int{20, 28, 32, 48, 64}
+
 // LacksHash reports whether an entry with the scheme "digest" has something other than a password's
-// hash after the user name.
+// hash after the user name. A long password of letters and digits is valid base64, too.
 func LacksHash(entry wire.ACL) bool {
 	_, hash, _ := strings.Cut(entry.ID.ID, ":")
 	decoded, err := base64.StdEncoding.DecodeString(hash)
-	return entry.ID.Scheme == "digest" && (err != nil || len(decoded) < sha1.Size)
+	isHex := strings.Trim(hash, "0123456789abcdef") == ""
+	return entry.ID.Scheme == "digest" && (err != nil || isHex || !slices.Contains(hashLengths, len(decoded)))
 }
 
 // lasting returns the entries of a znode's ACL that its children get.

@@ -92,6 +92,10 @@ func bringBackProtected(page *visit, ann *client.Client) {
 	page.typeText("2")
 	page.key("Enter")
 	page.await(`location.hash === '#/tree/'`)
+	page.await(`document.querySelector('.crumbs').textContent === '/'`)
+	page.chooseFile(string(exported))
+	page.awaitText("The top of the file goes to / itself.")
+	page.run(`document.querySelector('main .card:last-child form button')?.click()`) // Cancel
 
 	page.open("#/tree/app")
 	page.awaitText("/app does not exist.")
@@ -296,6 +300,18 @@ func wrongLogins(page *visit, ann *client.Client) {
 	page.open("#/tree/app/public")
 	page.awaitText("You may not list these znodes.")
 	page.awaitNoMessage()
+	page.click("New child")
+	page.awaitText("open to everyone")
+	page.fill("#create [name=name]", "mine")
+	page.click("Add an entry")
+	page.click("Create")
+	page.awaitText("the scheme auth needs a login")
+	for _, kept := range []string{"mine", ""} { // the first Cancel after an error keeps the text
+		page.click("Cancel")
+		page.click("New child")
+		page.wantTyped("#create [name=name]", kept)
+	}
+	page.click("Cancel")
 
 	page.click("Log in")
 	page.fill("#login [name=user]", "ann")

@@ -24,6 +24,8 @@ const describeEntry = entry => [stored(entry), el('span', { className: 'soft' },
 
 export const describeACL = acl => el('div', {}, ...acl.map(entry => el('div', {}, ...describeEntry(entry))))
 
+export const withACLAdvice = message => /invalid ACL$/.test(message) ? `${message}. Check each id against its scheme; the scheme auth needs a login.` : message
+
 export function aclButton(card, path, node) {
   const button = el('button', { type: 'button' }, 'Edit ACL')
   button.addEventListener('click', () => {
@@ -59,9 +61,8 @@ function showEditor(card, path, before, seen) {
   const close = () => closeForm(path, form)
   async function explain(error) {
     if (/permission denied$/.test(error.message)) return 'Permission denied. Log in as a user who has the permission admin on this znode.'
-    if (/invalid ACL$/.test(error.message)) return `${error.message}. Check each id against its scheme; the scheme auth needs a login.`
     const now = error.status === 409 && await poll('acl', { path }).catch(() => null)
-    if (!now || now.stat.acl_version === seen.acl_version && now.stat.czxid === seen.czxid) return error.message
+    if (!now || now.stat.acl_version === seen.acl_version && now.stat.czxid === seen.czxid) return withACLAdvice(error.message)
     before = now.acl
     seen = now.stat
     conflict.hidden = false

@@ -1,5 +1,5 @@
 // Creating a znode.
-import { aclEditor, confirmACL, lockoutWarning, openACL } from './acl.js'
+import { aclEditor, confirmACL, lockoutWarning, openACL, withACLAdvice } from './acl.js'
 import { el, stored } from './elements.js'
 import { draftOf, dropDraft, keepDraft } from './memory.js'
 import { join } from './paths.js'
@@ -53,13 +53,14 @@ function creationForm(path) {
         close()
       },
       explain(e) {
-        fail(e.message)
+        fail(withACLAdvice(e.message))
         return form.checkVisibility() ? '' : e.message
       },
     })
   }
   // The default depends on the login, so ask for it each time.
   form.addEventListener('shown', async () => {
+    error.hidden = true // so that Cancel discards the text this time
     const answer = await api('GET', 'default-acl', { path }).catch(e => ({ error: e }))
     origin.replaceChildren(el('span', {}, answer.error?.message ?? describeDefault(answer.acl)))
     if (isEdited()) return

@@ -11,18 +11,22 @@ export function exportButton(path) {
   return button
 }
 
-export function importButton(card, path) {
+// The parent is where a deletion leaves the user, so it is a likely wrong place to bring a subtree back.
+const whereItGoes = path => `The top of the file goes to ${path} itself. To bring back a deleted child, go to its path, and press Import there.`
+
+export function importButton(card, path, { exists }) {
+  const hint = exists ? whereItGoes(path) : ''
   const file = el('input', { type: 'file', hidden: true, ariaLabel: 'Exported file' })
   const button = el('button', { type: 'button' }, 'Import')
   async function preview() {
     trouble('')
     const saved = await file.files[0].arrayBuffer() // the server knows how editors save text
     const plan = await api('PUT', 'subtree', { path }, saved)
-    if (button.isConnected) showChanges(card, path, saved, plan)
+    if (button.isConnected) showChanges(card, path, saved, plan, hint)
   }
   button.addEventListener('click', () => file.click())
   file.addEventListener('change', async () => {
-    await whileBusy(button, preview).catch(e => trouble(e.message))
+    await whileBusy(button, preview).catch(e => trouble(hint && e.status === 409 ? `${hint} Otherwise: ${e.message}` : e.message))
     file.value = ''
   })
   return el('span', { className: 'group' }, button, file)
@@ -48,11 +52,12 @@ const namedMax = 10
 
 const firstOf = paths => paths.slice(0, namedMax).join(', ') + (paths.length > namedMax ? ` and ${paths.length - namedMax} more` : '')
 
-function showChanges(card, path, text, { changes, digest, warnings }) {
+function showChanges(card, path, text, { changes, digest, warnings }, hint) {
   const cancel = el('button', { type: 'button' }, changes.length ? 'Cancel' : 'Back')
   const apply = el('button', { type: 'button', className: 'main' }, `Apply ${changes.length === 1 ? '1 change' : changes.length.toLocaleString() + ' changes'}`)
   const form = el('form', {}, el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, changes.length ? apply : ''),
     el('p', { className: 'soft' }, changes.length ? 'Nothing has changed yet. Znodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
+    hint && changes.length ? el('p', { className: 'soft' }, hint) : null,
     ...(warnings ?? []).map(warning => el('p', { className: 'caution', role: 'alert' }, stored(`Warning: ${warning}.`))),
     ...changes.map(c => el('section', { className: 'change' },
       el('h3', {}, stored(c.path), el('span', { className: 'soft' }, c.create ? ['new', ...c.access ?? []].join(', ') : 'changed')),

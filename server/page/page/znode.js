@@ -26,7 +26,7 @@ export function showNode(card, path, node) {
   const dataBar = el('div', { className: 'bar' }, el('h3', {}, 'Data'), choice)
   const aclBar = el('div', { className: 'bar' }, el('h3', {}, 'ACL'))
   if (mayWrite()) {
-    forParents.append(importButton(card, path), createButton(path))
+    forParents.append(importButton(card, path, { exists: true }), createButton(path))
     if (!node.reserved) bar.append(deleteButton(path))
     dataBar.append(edit)
     aclBar.append(aclButton(card, path, node))
@@ -67,7 +67,7 @@ export function showNode(card, path, node) {
 const titleBar = (path, buttons) => el('div', { className: 'bar title' }, el('h2', {}, stored(path.slice(path.lastIndexOf('/') + 1) || '/')), buttons)
 
 export function showMissing(card, path) {
-  fillCard(card, path, titleBar(path, mayWrite() ? importButton(card, path) : null),
+  fillCard(card, path, titleBar(path, mayWrite() ? importButton(card, path, { exists: false }) : null),
     el('p', {}, stored(path), ' does not exist.', mayWrite() ? ' Import creates it from an exported file, with its ACLs.' : null))
 }
 

@@ -9,7 +9,7 @@ import (
 // AsLogged returns the body that servers log for a write which they have accepted. It does not change the argument.
 func AsLogged(op wire.OpCode, body []byte) []byte {
 	body = bytes.Clone(body)
-	CheckForm(op, body, Identities{}, 0) // only its changes matter here
+	_ = CheckForm(op, body, Identities{}, 0) // only its changes matter here
 	return EraseAuthIDs(op, body)
 }
 

@@ -113,3 +113,22 @@ func TestQueueEndsWithTheTerm(t *testing.T) {
 		t.Error("writes still wait after the end of the term")
 	}
 }
+
+// A follower can apply the start of a session before the leader, and pass on that client's reconfig at once.
+func TestReconfigWaitsForItsSession(t *testing.T) {
+	s := newLoneLeader(t, zab.DefaultCounterLimit)
+	s.opt.Reconfig = Reconfig{Enabled: true}
+	s.submit("/first") // the epoch's id comes with it
+	s.completeWrites(len(s.disk))
+	start := tree.Transaction{Op: tree.OpCreateSession, Origin: 1, Body: tree.AppendSessionBody(nil, 60_000, [16]byte{}, 0)}
+	s.Submit(tree.AppendTransaction(nil, &start))
+	req := wire.ReconfigRequest{NewMembers: []byte("server.1=a:1:2:participant;3"), ConfigID: -1}
+	s.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpReconfig, Origin: 1, Session: uint64(s.core.Last()), Request: 1,
+		Body: req.Append(nil), Settings: tree.SettingOperator}))
+	for s.ready(); len(s.disk) > 0; {
+		s.completeWrites(len(s.disk))
+	}
+	if address := s.core.Configuration().Members[0].Address; len(s.failed) > 0 || address == "" {
+		t.Errorf("the requests %v have failed, and the member's address is %q", s.failed, address)
+	}
+}

@@ -93,6 +93,9 @@ func (r *Replica) proposeNow(txn []byte) (done bool) {
 		return false
 	}
 	if tree.TransactionOp(txn) == tree.OpReconfig {
+		if r.mayLackSession(txn) {
+			return false
+		}
 		txn = r.reconfigure(txn)
 		if txn == nil || !r.core.CanPropose() {
 			return true

@@ -46,6 +46,17 @@ func (r *Replica) reconfigure(encoded []byte) []byte {
 	return refuseReconfig(&txn, code)
 }
 
+// mayLackSession reports whether a reconfig must wait until the leader has applied its log. A follower can apply the start or the
+// move of a session first, and the leader would then take that client's session for expired or moved.
+func (r *Replica) mayLackSession(encoded []byte) bool {
+	var txn tree.Transaction
+	if r.state.Zxid == r.core.Last() || tree.DecodeTransaction(encoded, &txn) != nil {
+		return false
+	}
+	code := r.state.Tree.CheckReconfig(&txn, r.opt.Settings)
+	return code == wire.ErrSessionExpired || code == wire.ErrSessionMoved
+}
+
 func refuseReconfig(txn *tree.Transaction, code wire.ErrorCode) []byte {
 	txn.Body = wire.AppendInt(nil, int32(code))
 	return tree.AppendTransaction(nil, txn)

@@ -61,7 +61,10 @@ func TestAPortThatMayAcceptOnlyTLS(t *testing.T) {
 				go func() {
 					defer serverEnd.Close()
 					_, _ = serverEnd.Read(make([]byte, 512))
-					_, _ = io.WriteString(serverEnd, answer)
+					synctest.Wait() // until the client reads, because a closed pipe, unlike a socket, refuses its deadline
+					if answer != "" {
+						_, _ = io.WriteString(serverEnd, answer)
+					}
 				}()
 				return clientEnd, nil
 			}

@@ -157,7 +157,9 @@ func TestSessionsEndWhenIdle(t *testing.T) {
 				t.Errorf("a browser has %d sessions", server.Sessions())
 			}
 		}
-		if time.Sleep(2 * time.Second); server.Sessions() != 0 || len(p.clients.open) != 0 {
+		time.Sleep(2 * time.Second)
+		synctest.Wait() // for the timer that ends the session
+		if server.Sessions() != 0 || len(p.clients.open) != 0 {
 			t.Errorf("a browser has %d sessions after a minute without requests", server.Sessions())
 		}
 		p.Close()

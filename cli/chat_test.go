@@ -74,18 +74,26 @@ func TestRoomsBelowAProtectedZnodeAreProtected(t *testing.T) {
 }
 
 func TestRoomWithItsOwnACLDoesNotOpenLaterOnes(t *testing.T) {
-	addr := embedded.Start(t)
 	const login = "--auth=digest:anna:secret"
-	for _, command := range [][]string{
-		{"create", "--server", addr, login, "/team", "", "auth::cdrwa"},
-		{"chat", login, "--acl", "auth::cdrwa", "--room", "first", "--name", "anna", addr + "/team"},
-		{"chat", login, "--room", "second", "--name", "anna", addr + "/team"},
+	for name, chrootACL := range map[string]string{
+		"copied":         "auth::cdrwa",
+		"hidden digests": "auth::cdrw", // only admins see them, so this ACL cannot be copied
 	} {
-		if status, _, stderr := run("", command...); status != 0 {
-			t.Fatalf("%q: got %d %s", command, status, stderr)
-		}
-	}
-	if _, _, stderr := run("", "ls", "--server", addr, "/team/chat/second/messages"); !strings.Contains(stderr, "permission denied") {
-		t.Errorf("got %q without the login", stderr)
+		t.Run(name, func(t *testing.T) {
+			addr := embedded.Start(t)
+			for _, command := range [][]string{
+				{"create", "--server", addr, login, "/team", "", chrootACL},
+				{"chat", login, "--acl", "auth::cdrwa", "--room", "first", "--name", "anna", addr + "/team"},
+				{"chat", login, "--room", "second", "--name", "anna", addr + "/team"},
+			} {
+				if status, _, stderr := run("", command...); status != 0 {
+					t.Fatalf("%q: got %d %s", command, status, stderr)
+				}
+			}
+			_, _, stderr := run("", "ls", "--server", addr, "/team/chat/second/messages")
+			if !strings.Contains(stderr, "permission denied") {
+				t.Errorf("got %q without the login", stderr)
+			}
+		})
 	}
 }

@@ -93,10 +93,17 @@ func roomACL(ctx context.Context, c *client.Client, room string) ([]client.ACL, 
 }
 
 // protectRooms creates the parent of all rooms if it belongs below a protected znode. The recipe would create it open, also
-// with --acl, and later rooms would inherit that.
-func protectRooms(ctx context.Context, c *client.Client) {
-	if acl, _ := folderACL(ctx, c, recipes.RoomsPath); acl != nil {
-		_, _ = c.Create(ctx, recipes.RoomsPath, nil, client.CreateOptions{ACL: acl}) // if it stays missing, the recipe says why
+// with --acl, and later rooms would inherit that. It gets the flag's ACL if it cannot copy that znode's.
+func (f *aclFlag) protectRooms(ctx context.Context, c *client.Client) {
+	acl, err := folderACL(ctx, c, recipes.RoomsPath)
+	if _, refused := errors.AsType[*defaultacl.RefusalError](err); refused {
+		acl = *f
+	}
+	for acl != nil && ctx.Err() == nil {
+		_, err := c.Create(ctx, recipes.RoomsPath, nil, client.CreateOptions{ACL: acl})
+		if !errors.Is(err, client.ErrConnectionLoss) {
+			return // if it stays missing, the recipe says why
+		}
 	}
 }
 

@@ -70,7 +70,7 @@ command line, 3 if no server could be reached.`,
 					func(zk *client.Client) ([]client.ACL, error) { return roomACL(ctx, zk, roomName) },
 				)
 				if err == nil {
-					protectRooms(ctx, zk)
+					acl.protectRooms(ctx, zk)
 				}
 				return zk, err
 			}

@@ -74,26 +74,55 @@ func TestRoomsBelowAProtectedZnodeAreProtected(t *testing.T) {
 }
 
 func TestRoomWithItsOwnACLDoesNotOpenLaterOnes(t *testing.T) {
+	addr := embedded.Start(t)
 	const login = "--auth=digest:anna:secret"
-	for name, chrootACL := range map[string]string{
-		"copied":         "auth::cdrwa",
-		"hidden digests": "auth::cdrw", // only admins see them, so this ACL cannot be copied
-	} {
-		t.Run(name, func(t *testing.T) {
-			addr := embedded.Start(t)
-			for _, command := range [][]string{
-				{"create", "--server", addr, login, "/team", "", chrootACL},
-				{"chat", login, "--acl", "auth::cdrwa", "--room", "first", "--name", "anna", addr + "/team"},
-				{"chat", login, "--room", "second", "--name", "anna", addr + "/team"},
-			} {
-				if status, _, stderr := run("", command...); status != 0 {
-					t.Fatalf("%q: got %d %s", command, status, stderr)
-				}
+	if status, _, stderr := run("", "create", "--server", addr, login, "/team", "", "auth::cdrwa"); status != 0 {
+		t.Fatal(stderr)
+	}
+	for _, chroot := range []string{"/team", "/team/missing"} {
+		for _, command := range [][]string{
+			{"chat", login, "--acl", "world:anyone:cdrwa", "--room", "first", "--name", "anna", addr + chroot},
+			{"chat", login, "--room", "second", "--name", "anna", addr + chroot},
+		} {
+			if status, _, stderr := run("", command...); status != 0 {
+				t.Fatalf("%q: got %d %s", command, status, stderr)
 			}
-			_, _, stderr := run("", "ls", "--server", addr, "/team/chat/second/messages")
-			if !strings.Contains(stderr, "permission denied") {
-				t.Errorf("got %q without the login", stderr)
-			}
-		})
+		}
+		if _, _, stderr := run("", "ls", "--server", addr, chroot+"/chat/second/messages"); !strings.Contains(stderr, "permission denied") {
+			t.Errorf("%s: got %q without the login", chroot, stderr)
+		}
+	}
+}
+
+func TestChatAsksForItsParentIfTheChrootsACLCannotBeCopied(t *testing.T) {
+	addr := embedded.Start(t)
+	const login = "--auth=digest:anna:secret"
+	// Only admins see digests.
+	if status, _, stderr := run("", "create", "--server", addr, login, "/team", "", "auth::cdrw"); status != 0 {
+		t.Fatal(stderr)
+	}
+	chat := []string{"chat", login, "--acl", "auth::cdrwa", "--name", "anna", addr + "/team"}
+	if status, _, stderr := run("", chat...); status != console.StatusFailed || !strings.Contains(stderr, "first create /team/chat") {
+		t.Errorf("got %d %s", status, stderr)
+	}
+	for _, command := range [][]string{{"create", "--server", addr, login, "/team/chat", "", "auth::cdrwa"}, chat} {
+		if status, _, stderr := run("", command...); status != 0 {
+			t.Fatalf("%q: got %d %s", command, status, stderr)
+		}
+	}
+}
+
+func TestChatEndsIfAnACLRefusesIt(t *testing.T) {
+	addr := embedded.Start(t)
+	chat := []string{"chat", "--acl", "auth::cdrwa", "--name", "x", addr}
+	if status, _, stderr := run("", chat...); status != console.StatusFailed || !strings.Contains(stderr, "invalid ACL") {
+		t.Errorf("got %d %s without a login", status, stderr)
+	}
+	if status, _, stderr := run("", append(chat, "--auth=digest:anna:secret")...); status != 0 {
+		t.Fatalf("got %d %s", status, stderr)
+	}
+	status, _, stderr := run("", append(chat, "--auth=digest:bert:secret")...)
+	if status != console.StatusFailed || !strings.Contains(stderr, "permission denied") {
+		t.Errorf("got %d %s for another user", status, stderr)
 	}
 }

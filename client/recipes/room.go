@@ -54,6 +54,9 @@ type RoomEvents struct {
 	Present func(names []string)
 	// Notice is called with a message for the user when the session or connection fails.
 	Notice func(text string)
+	// Refused, if set, is called instead of Notice when an ACL keeps the user out of the room. The Room
+	// goes on trying until Leave.
+	Refused func(err error)
 }
 
 // Room is a chat room. Its messages are persistent sequential znodes below
@@ -209,7 +212,11 @@ func (r *Room) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		r.events.Notice(fmt.Sprintf("%v; connecting again", err))
+		if r.events.Refused != nil && (errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrInvalidACL)) {
+			r.events.Refused(err)
+		} else {
+			r.events.Notice(fmt.Sprintf("%v; connecting again", err))
+		}
 		select {
 		case <-time.After(retryInterval):
 		case <-ctx.Done():

@@ -92,19 +92,37 @@ func roomACL(ctx context.Context, c *client.Client, room string) ([]client.ACL, 
 	return acl, err
 }
 
-// protectRooms creates the parent of all rooms if it belongs below a protected znode. The recipe would create it open, also
-// with --acl, and later rooms would inherit that. It gets the flag's ACL if it cannot copy that znode's.
-func (f *aclFlag) protectRooms(ctx context.Context, c *client.Client) {
-	acl, err := folderACL(ctx, c, recipes.RoomsPath)
-	if _, refused := errors.AsType[*defaultacl.RefusalError](err); refused {
-		acl = *f
-	}
-	for acl != nil && ctx.Err() == nil {
-		_, err := c.Create(ctx, recipes.RoomsPath, nil, client.CreateOptions{ACL: acl})
-		if !errors.Is(err, client.ErrConnectionLoss) {
-			return // if it stays missing, the recipe says why
+// protectRooms creates the parent of all rooms if it belongs below a protected znode, where the recipe would create it open.
+// Later rooms inherit its ACL, so that never comes from one room's --acl.
+func protectRooms(ctx context.Context, c *client.Client) error {
+	for {
+		err := tryToProtectRooms(ctx, c)
+		if !errors.Is(err, client.ErrConnectionLoss) || ctx.Err() != nil {
+			return err
 		}
 	}
+}
+
+func tryToProtectRooms(ctx context.Context, c *client.Client) error {
+	_, exists, err := c.Exists(ctx, recipes.RoomsPath)
+	if exists || errors.Is(err, client.ErrNoAuth) { // only a znode that exists can be unreadable
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	acl, err := folderACL(ctx, c, recipes.RoomsPath)
+	if _, refused := errors.AsType[*defaultacl.RefusalError](err); refused {
+		return fmt.Errorf("%w; first create %s, with an ACL that admits all who may open a room",
+			err, path.Join(c.Chroot(), recipes.RoomsPath))
+	}
+	if acl != nil {
+		_, err = c.Create(ctx, recipes.RoomsPath, nil, client.CreateOptions{ACL: acl, Parents: true})
+	}
+	if errors.Is(err, client.ErrNodeExists) {
+		return nil
+	}
+	return err
 }
 
 // folderACL returns the ACL that a recipe's new znode inherits, or nil if it is open.
@@ -124,5 +142,5 @@ func askForACL(refusal error) error {
 // isDenied reports whether an ACL is the cause of an error.
 func isDenied(err error) bool {
 	_, refused := errors.AsType[*defaultacl.RefusalError](err)
-	return refused || errors.Is(err, client.ErrNoAuth)
+	return refused || errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrInvalidACL)
 }

@@ -46,7 +46,7 @@ command line, 3 if no server could be reached.`,
 				return err
 			}
 			connect := func(ctx context.Context, onState func(client.StateChange), acl []client.ACL) (*client.Client, error) {
-				zk, err := c.Dial(ctx, client.Options{SessionTimeout: sessionTimeout, DefaultACL: acl, OnState: onState})
+				zk, err := c.Dial(ctx, client.Options{SessionTimeout: sessionTimeout, DefaultACL: acl, OnState: onState, StepwiseParents: true})
 				c.Patient = true // later calls retry even if all servers refuse connections
 				if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 					if slow := findSlowServer(cmd.Context(), c); slow != nil {
@@ -62,17 +62,17 @@ command line, 3 if no server could be reached.`,
 					remote.Close(zk)
 					return nil, console.Failed(err)
 				}
+				if err := protectRooms(ctx, zk); err != nil {
+					remote.Close(zk)
+					return nil, err
+				}
 				return zk, nil
 			}
 			dial := func(ctx context.Context, onState func(client.StateChange)) (*client.Client, error) {
-				zk, err := acl.dialWithACL(
+				return acl.dialWithACL(
 					func(acl []client.ACL) (*client.Client, error) { return connect(ctx, onState, acl) },
 					func(zk *client.Client) ([]client.ACL, error) { return roomACL(ctx, zk, roomName) },
 				)
-				if err == nil {
-					acl.protectRooms(ctx, zk)
-				}
-				return zk, err
 			}
 			err = room.Visit(cmd.Context(), env.Streams, roomName, name, dial)
 			switch {

@@ -33,7 +33,7 @@ const (
 var (
 	// ErrName is returned for a name that is empty, too long or not printable.
 	ErrName = errors.New("invalid name")
-	// ErrNoServer means that the room could not be entered, because no session could be opened.
+	// ErrNoServer means that the room could not be entered, because no session could be opened, or an ACL refused it.
 	ErrNoServer = errors.New("cannot enter the room")
 )
 
@@ -46,7 +46,7 @@ type chat struct {
 
 	screen     screen
 	joined     chan struct{} // closed when the history has been shown
-	connectErr chan error    // receives the error of the first attempt to connect
+	connectErr chan error    // receives the error of the first attempt to enter
 	present    []string      // the names of the people in the room
 
 	mu            sync.Mutex
@@ -84,7 +84,7 @@ func Visit(ctx context.Context, streams console.Streams, room, name string, dial
 		ch.screen = t
 		run = func(ctx context.Context, room *recipes.Room) error { return ch.runInteractive(ctx, room, t) }
 	}
-	events := recipes.RoomEvents{Message: ch.message, Present: ch.reportPresence, Notice: ch.screen.notice}
+	events := recipes.RoomEvents{Message: ch.message, Present: ch.reportPresence, Notice: ch.screen.notice, Refused: ch.refused}
 	r, err := recipes.JoinRoom(room, name, ch.dial, events)
 	if err != nil {
 		return err
@@ -121,12 +121,27 @@ func (ch *chat) dial(ctx context.Context) (*client.Client, error) {
 		c, err = ch.dialWithin(ctx, slow.RetryTimeout())
 	}
 	if err != nil {
-		select {
-		case ch.connectErr <- err: // Visit reads this only until the room is shown
-		default:
-		}
+		ch.failToEnter(err)
 	}
 	return c, err
+}
+
+// failToEnter makes Visit return the error, unless the room is already shown.
+func (ch *chat) failToEnter(err error) {
+	select {
+	case ch.connectErr <- err:
+	default:
+	}
+}
+
+// refused ends a visit that has not begun. Someone who is in the room may have unsent messages, and so waits for the ACL to change.
+func (ch *chat) refused(err error) {
+	select {
+	case <-ch.joined:
+		ch.screen.notice(err.Error() + "; connecting again")
+	default:
+		ch.failToEnter(err)
+	}
 }
 
 // stateChanged reports a lost connection in one line, which either names the new server or says that no server can be

@@ -15,7 +15,7 @@ func TestPrefixWithASpace(t *testing.T) {
 	buildPackages(t) // it writes to the same files in bin, so it must have ended
 	home := t.TempDir()
 	prefix := filepath.Join(home, "Ann's tools & more")
-	processes.Must(t, "make", "-C", "../..", "files", "PREFIX="+prefix)
+	processes.Prepared(t, "make", "-C", "../..", "files", "PREFIX="+prefix)
 
 	entries, err := os.ReadDir(home)
 	require.NoError(t, err)

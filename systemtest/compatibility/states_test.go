@@ -66,7 +66,7 @@ func newTestbed(t *testing.T, s setUp, jars string) *testbed {
 	ports := processes.FreePorts(t, EnsemblePorts+2*EnsembleSize)
 	st := &testbed{T: t, setUp: s, ports: ports[:EnsemblePorts]}
 	st.config.Jars = jars
-	st.config.Lines += "initLimit=100\nsyncLimit=20\n"
+	st.config.Lines += fmt.Sprintf("initLimit=100\nsyncLimit=20\nmaxSessionTimeout=%d\n", silentSessionMs)
 	st.config.AdminPorts = ports[EnsemblePorts:][:EnsembleSize]
 	if s.single {
 		st.config.Lines += fmt.Sprintf(adminLines, st.config.AdminPorts[0])

@@ -77,9 +77,12 @@ func (st *testbed) queryFigures(v view, state string, s *Server) {
 	}
 }
 
+// silentSessionMs is the timeout of a session that must outlast all queries. It sends no pings, which the figures would show.
+const silentSessionMs = 600_000
+
 // queryUnderUse looks at the figures of a server that has a session, an ephemeral znode and a watch.
 func (st *testbed) queryUnderUse(v view, state string, s *Server) {
-	u := connect(st.T, s)
+	u := connectFor(st.T, s, silentSessionMs)
 	u.mustCreate("/owned", "", wire.FlagEphemeral)
 	u.read(wire.OpGetData, "/owned", true)
 	st.queryFigures(v, state, s)

@@ -232,6 +232,7 @@ func TestTraceThatIsStalled(t *testing.T) {
 	require.NoError(t, err)
 	c.Settle()
 	w := startTrace(t, "-o", "json", leader.Client)
+	startTrace(t, leader.Client) // servers stop recording after 30 s without a watcher, and the writes may take longer
 	w.Signal(syscall.SIGSTOP)
 	steps := new(client.Ops)
 	for range 8 { // so that fewer writes fill the buffer

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -18,7 +19,9 @@ func TestLockDoesNotRepeatItsCaller(t *testing.T) {
 	}
 	_, addr := newServer(t)
 	_, tty := openTerminal(t)
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "lock", "--server", addr, "/l", "echo", "held")
+	ctx, cancel := context.WithTimeout(t.Context(), childTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^"+t.Name()+"$", "lock", "--server", addr, "/l", "echo", "held")
 	cmd.Stdin = tty
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
 	if out, err := cmd.Output(); err != nil || string(out) != "started\nheld\n" {

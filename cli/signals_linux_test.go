@@ -2,22 +2,34 @@ package cli
 
 import (
 	"bufio"
+	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/signals"
 )
 
 const childLine = "ZABKEEPER_TEST_CHILD_LINE"
+
+// childTimeout is when a child is killed, so that a test that waits for it fails instead of hanging.
+const childTimeout = 2 * time.Minute
+
+func TestMain(m *testing.M) {
+	if os.Getenv(childLine) == "" { // a child keeps what its test has chosen
+		signals.Reset()
+	}
+	m.Run()
+}
 
 // TestChild is the process that startChild starts. Its line has tabs between the words.
 func TestChild(t *testing.T) {
@@ -38,10 +50,9 @@ type child struct {
 
 // startChild runs a line after the given commands of sh.
 func startChild(t *testing.T, prelude string, words ...string) *child {
-	if signal.Ignored(syscall.SIGHUP) { // under nohup, the child would inherit that, unless this process handles the signal
-		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
-	}
-	c := &child{Cmd: exec.CommandContext(t.Context(), "sh", "-c", prelude+`exec "$0" -test.run='^TestChild$'`, os.Args[0])}
+	ctx, cancel := context.WithTimeout(t.Context(), childTimeout)
+	t.Cleanup(cancel)
+	c := &child{Cmd: exec.CommandContext(ctx, "sh", "-c", prelude+`exec "$0" -test.run='^TestChild$'`, os.Args[0])}
 	c.Env = append(os.Environ(), childLine+"="+strings.Join(words, "\t"))
 	var err error
 	c.input, err = c.StdinPipe()
@@ -50,6 +61,7 @@ func startChild(t *testing.T, prelude string, words ...string) *child {
 	reader, writer, err := os.Pipe()
 	require.NoError(t, err)
 	t.Cleanup(func() { reader.Close() })
+	require.NoError(t, reader.SetReadDeadline(time.Now().Add(childTimeout)))
 	c.errors, err = os.Create(filepath.Join(t.TempDir(), "errors"))
 	require.NoError(t, err)
 	c.output, c.Stdout, c.Stderr = bufio.NewReader(reader), writer, c.errors
@@ -76,7 +88,9 @@ func TestClosedOutputClosesTheSession(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, reader.Close())
 	defer writer.Close()
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestChild$")
+	ctx, cancel := context.WithTimeout(t.Context(), childTimeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestChild$")
 	cmd.Env, cmd.Stdout = append(os.Environ(), childLine+"=ls\t-R\t/"), writer
 	require.Error(t, cmd.Run())
 	require.Equal(t, syscall.SIGPIPE, cmd.ProcessState.Sys().(syscall.WaitStatus).Signal())

@@ -137,7 +137,7 @@ func TestPackageRespectsThePolicy(t *testing.T) {
 func TestPackageChecksBeforeItRestarts(t *testing.T) {
 	t.Parallel()
 	s := newService(t, "check")
-	processes.Must(t, "cp", releases.Package(t, releases.Last(t)), filepath.Join(s.root, "opt/old.deb"))
+	processes.Must(t, "cp", releases.Package(t, releases.Checked), filepath.Join(s.root, "opt/old.deb"))
 	s.run(`
 dpkg --force-unsafe-io --install /opt/old.deb
 echo 1 127.0.0.1 7101 7201 2181 >/etc/zabkeeper/nodes.txt

@@ -204,11 +204,11 @@ func (o *operator) setUpLastRelease(tutorial string, sections ...string) {
 	o.must("mkdir old && mv ./*.deb old && cp ~/zabkeeper/bin/todays/*.deb . && dpkg -i ./*.deb")
 }
 
-// TestUpgradeWithAnsible has the newest Ansible upgrade the last release's cluster and roll it back, while clients work.
+// TestUpgradeWithAnsible has the newest Ansible upgrade an earlier release's cluster and roll it back, while clients work.
 func TestUpgradeWithAnsible(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
-	version := releases.Last(t)
+	version := releases.Checked
 	page := releases.Files(t, version, manualPage)[firstCluster]
 	r := readerOf(t, version, "upgrade", page)
 	r.newestAnsible = true

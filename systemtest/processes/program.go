@@ -29,6 +29,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/process"
+	"github.com/zabkeeper/zabkeeper/internal/testkit/signals"
 )
 
 // Binary is the program under test. Main sets it.
@@ -38,6 +39,7 @@ var Binary string
 // ZABKEEPER_TEST_PROGRAM names a build of the program, the tests use a copy of that build, so that each package does
 // not have to link the program again.
 func Main(m *testing.M, after ...func()) {
+	signals.Reset()
 	dir, err := os.MkdirTemp("", "zabkeeper-test")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -14,10 +14,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// TestCheckBeforeAnUpgrade runs today's 'config check' with the command line of a server of the last release.
+// TestCheckBeforeAnUpgrade runs today's 'config check' with the command line of a server of an earlier release.
 func TestCheckBeforeAnUpgrade(t *testing.T) {
 	t.Parallel()
-	old := releases.Program(t, releases.Last(t))
+	old := releases.Program(t, releases.Checked)
 	keys := t.TempDir()
 	issueCertificates(t, old, keys)
 	const quotas, open = "enforce_quota = true\n", "joinWithoutToken=true\n"
@@ -105,8 +105,8 @@ func TestCheckBeforeAnUpgrade(t *testing.T) {
 // TestCheckNamesNeitherTooLittleNorTooMuch has the servers for which TestCheckBeforeAnUpgrade's steps do not fit.
 func TestCheckNamesNeitherTooLittleNorTooMuch(t *testing.T) {
 	t.Parallel()
-	old := releases.Program(t, releases.Last(t))
-	// check starts the last release. DIR, SERVER_PORTS and CLIENT_PORT in the settings are placeholders.
+	old := releases.Program(t, releases.Checked)
+	// check starts the earlier release. DIR, SERVER_PORTS and CLIENT_PORT in the settings are placeholders.
 	check := func(t *testing.T, flag, settings string, dataFiles ...string) (string, error) {
 		dir, ports := t.TempDir(), processes.FreePorts(t, 3)
 		file := filepath.Join(dir, "settings")

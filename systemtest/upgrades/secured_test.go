@@ -31,7 +31,7 @@ func dialLikeBalancer(ctx context.Context, network, address string) (net.Conn, e
 // writes tls.unified first, and removes it once that client is gone. Backups work after every step.
 func TestUpgradeWithTLSFlagAndLogins(t *testing.T) {
 	t.Parallel()
-	old := releases.Program(t, releases.Last(t))
+	old := releases.Program(t, releases.Checked)
 	dir, backups := t.TempDir(), t.TempDir()
 	_, clientTLS := issueCertificates(t, old, dir)
 	specs := processes.Loopback(t, 3)

@@ -30,7 +30,9 @@ func TestMain(m *testing.M) {
 }
 
 func TestSecondSignalEndsACommandUnderNohup(t *testing.T) {
-	cmd := exec.CommandContext(t.Context(), "sh", "-c", `trap '' HUP; exec "$0"`, os.Args[0])
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "sh", "-c", `trap '' HUP; exec "$0"`, os.Args[0])
 	cmd.Env = append(os.Environ(), "INTERRUPT_TEST_COMMAND=1")
 	_, err := cmd.StdinPipe()
 	require.NoError(t, err)

@@ -1,6 +1,7 @@
 package reload
 
 import (
+	"context"
 	"io"
 	"os"
 	"os/exec"
@@ -12,7 +13,14 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/testkit/signals"
 )
+
+func TestMain(m *testing.M) {
+	signals.Reset()
+	m.Run()
+}
 
 // serve makes this process a server, and returns its callers and signals.
 func serve(t *testing.T) (*Callers, <-chan os.Signal) {
@@ -54,7 +62,9 @@ func TestSilenceIsAFailure(t *testing.T) {
 // start runs a program that has this name and these arguments, reports no results, and ends at a signal or at the end of its input.
 func start(t *testing.T, commandLine string) (*exec.Cmd, io.Closer) {
 	words := strings.Fields(commandLine)
-	c := exec.Command("sh", append([]string{"-c", "echo; read -r line; exit 0"}, words[1:]...)...)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	t.Cleanup(cancel)
+	c := exec.CommandContext(ctx, "sh", append([]string{"-c", "echo; read -r line; exit 0"}, words[1:]...)...)
 	c.Args[0] = words[0]
 	input, err := c.StdinPipe()
 	require.NoError(t, err)
@@ -67,7 +77,6 @@ func start(t *testing.T, commandLine string) (*exec.Cmd, io.Closer) {
 }
 
 func TestEarlierReleaseGetsTheSignal(t *testing.T) {
-	serve(t) // under nohup, a child would inherit that SIGHUP is ignored, unless this process catches it
 	for _, commandLine := range []string{
 		"/usr/bin/zabkeeper serve",
 		"zabkeeper container",

@@ -36,7 +36,7 @@ func TestCertRenews(t *testing.T) {
 		t.Fatalf("got %v", before)
 	}
 	status, stdout, stderr := run("", "cert", "--dir", dir)
-	if status != 0 || strings.Contains(stderr, "authority") || strings.Count(stdout, "\n") != 5 {
+	if status != 0 || strings.Contains(stderr, "authority") || strings.Count(stdout, "\n") != 4 {
 		t.Errorf("renewed: got %d, %s%s", status, stdout, stderr)
 	}
 	after := names()

@@ -41,6 +41,8 @@ Run it again to renew all certificates in the directory. The authority stays, an
 certificate keeps its names and gets new ones from the node table and --host. Running
 servers and clients use the new files for new connections, after about a second.
 
+If --client names a new client, it makes only the missing certificates, and renews none.
+
 With --if-needed, it makes only the certificates that are missing, lack a name, or
 expire within 30 days (or a quarter of their lifetime, if that is less). Standard output
 has the files that it has written, and is empty if there are none. It creates an
@@ -136,7 +138,7 @@ func (r *certRequest) run(env *cluster.Environment) error {
 	if err := r.print(env.Stdout, r.result(plan)); err != nil {
 		return console.Failed(err)
 	}
-	r.explain(env.Stderr, plan.Needs, len(plan.Unmet) == 0)
+	r.explain(env.Stderr, plan)
 	r.warnOfAuthority(env.Stderr)
 	if len(plan.Unmet) > 0 {
 		return console.Failed(fmt.Errorf("could not check or renew %s; see the warning above", strings.Join(plan.Unmet, ", ")))

@@ -80,18 +80,20 @@ func warnOfSkipped(stderr io.Writer, plan certificates.Plan) {
 
 // explain tells people what was made and why. Released Ansible collections parse the sentences that
 // begin with "made" and "valid until", so their words must stay.
-func (r *certRequest) explain(stderr io.Writer, made []certificates.Need, isComplete bool) {
+func (r *certRequest) explain(stderr io.Writer, plan certificates.Plan) {
+	end := time.Now().Add(r.validity()).Format(time.DateOnly)
 	switch {
-	case r.IfNeeded && len(made) > 0:
-		for _, need := range made {
+	case r.IfNeeded && len(plan.Needs) > 0:
+		for _, need := range plan.Needs {
 			_, _ = fmt.Fprintf(stderr, "made %s, because %s\n", need.File, need.Why)
 		}
-	case !isComplete:
+	case len(plan.Unmet) > 0:
 	case r.IfNeeded:
 		_, _ = fmt.Fprintf(stderr, "all certificates in %s are up to date\n", r.Dir)
+	case plan.OnlyAdds:
+		_, _ = fmt.Fprintf(stderr, "valid until %s; the other certificates were not renewed; to renew all, leave out --client\n", end)
 	default:
-		_, _ = fmt.Fprintf(stderr, "valid until %s; run this command again to renew them\n",
-			time.Now().Add(r.validity()).Format(time.DateOnly))
+		_, _ = fmt.Fprintf(stderr, "valid until %s; run this command again to renew them\n", end)
 	}
 }
 

@@ -1,7 +1,10 @@
 package certificates
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -17,7 +20,7 @@ type Order struct {
 	Hosts   []string // further names and addresses of every server
 
 	Clients      []string // their names
-	ClientsNamed bool     // the user has chosen them, so that the order may be only for them
+	ClientsNamed bool     // the user has chosen them; otherwise a directory with certificates does not get them
 
 	NamesFrom string // a directory of another authority, whose certificates Dir gets too; may be empty
 	IfNeeded  bool   // keep the certificates that have their names, and are not due
@@ -33,6 +36,7 @@ type Server struct {
 type Plan struct {
 	NewAuthority bool
 	Needs        []Need
+	OnlyAdds     bool // the order names a new client, so the existing certificates stay
 
 	// These are the paths of the files that have no private key, in Dir and in NamesFrom. They are skipped.
 	Keyless, EarlierKeyless []string
@@ -77,6 +81,7 @@ func (o Order) Plan() (p Plan, err error) {
 	hasServers := slices.ContainsFunc(issued, func(r Request) bool { return isForServer(r.File) }) ||
 		slices.ContainsFunc(keyless, isForServer) || slices.ContainsFunc(earlierKeyless, numberedFile.MatchString)
 	requests := o.requests(issued, hasServers)
+	p.OnlyAdds = !o.IfNeeded && o.addsClient()
 
 	for _, name := range keyless {
 		file := filepath.Join(o.Dir, name)
@@ -98,10 +103,41 @@ func (o Order) Plan() (p Plan, err error) {
 		p.Needs, err = needsAmong(o.Dir, requests)
 		return p, err
 	}
+	if p.OnlyAdds {
+		if requests, err = o.onlyMissing(requests); err != nil {
+			return p, err
+		}
+	}
 	for _, r := range requests {
 		p.Needs = append(p.Needs, Need{Request: r, Reason: Requested})
 	}
 	return p, nil
+}
+
+// addsClient reports whether the order names a client that a directory with certificates lacks.
+func (o Order) addsClient() bool {
+	isNew := func(name string) bool { return !o.has(name + ".pem") }
+	return o.ClientsNamed && slices.ContainsFunc(o.Clients, isNew) && len(Issued(o.Dir)) > 0
+}
+
+func (o Order) has(file string) bool {
+	_, err := os.Stat(filepath.Join(o.Dir, file))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// onlyMissing leaves out the requests that would replace a key. It refuses an order that also gives a server a new name,
+// because that takes a new key.
+func (o Order) onlyMissing(requests []Request) ([]Request, error) {
+	servers := slices.DeleteFunc(slices.Clone(requests), func(r Request) bool { return !isForServer(r.File) })
+	needs, err := needsAmong(o.Dir, servers)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(needs, func(n Need) bool { return n.Reason == LacksName }); i >= 0 {
+		return nil, fmt.Errorf("a new client replaces no key, but %s needs a new one, because %s; nothing was made; "+
+			"to make both, add --if-needed; for the client alone, leave out --nodes and --host", needs[i].File, needs[i].Why)
+	}
+	return slices.DeleteFunc(requests, func(r Request) bool { return o.has(r.File) }), nil
 }
 
 // requests returns one request for each server, one for each client, and a renewal of each issued certificate.
@@ -118,7 +154,9 @@ func (o Order) requests(issued []Request, hasServers bool) (all []Request) {
 		})
 	}
 	for _, name := range o.Clients {
-		all = append(all, Request{File: name + ".pem", Name: name})
+		if file := name + ".pem"; o.ClientsNamed || len(issued) == 0 || o.has(file) {
+			all = append(all, Request{File: file, Name: name})
+		}
 	}
 	for _, old := range issued {
 		if i := indexOf(all, old.File); i >= 0 {

@@ -60,3 +60,28 @@ func TestAnOrderSkipsFilesWithoutAKey(t *testing.T) {
 	p, _ = carryOut(t, Order{Dir: dir, Clients: []string{"app"}, ClientsNamed: true})
 	assert.Empty(t, p.Unmet, "the order is only for a client")
 }
+
+func TestANewClientReplacesNoKey(t *testing.T) {
+	dir, servers := t.TempDir(), []Server{{1, "a"}, {2, "b"}}
+	withClients := func(o Order, names ...string) Order {
+		o.Dir, o.Clients, o.ClientsNamed = dir, names, true
+		return o
+	}
+	carryOut(t, withClients(Order{Servers: servers}, "admin"))
+
+	_, files := carryOut(t, withClients(Order{}, "billing"))
+	assert.Equal(t, []string{"billing.pem"}, files)
+	_, files = carryOut(t, withClients(Order{Servers: append(servers, Server{3, "c"})}, "admin", "shop"))
+	assert.Equal(t, []string{"server-3.pem", "shop.pem"}, files, "the first line, with more in it")
+	_, err := withClients(Order{Hosts: []string{"balancer"}}, "search").Plan()
+	require.ErrorContains(t, err, "server-1.pem needs a new one, because it was not valid for balancer")
+
+	all := []string{"server-1.pem", "server-2.pem", "server-3.pem", "admin.pem", "billing.pem", "shop.pem"}
+	_, files = carryOut(t, withClients(Order{Servers: servers}, "admin"))
+	assert.ElementsMatch(t, all, files, "the first line renews")
+	for _, renewal := range []Order{{Dir: dir}, {Dir: t.TempDir(), NamesFrom: dir}} {
+		renewal.Clients = []string{"client"} // the default of --client
+		_, files = carryOut(t, renewal)
+		assert.ElementsMatch(t, all, files, "a renewal adds no client")
+	}
+}

@@ -90,7 +90,7 @@ func TestAnACLThatCannotBeCopiedIsRefused(t *testing.T) {
 	at := embedded.Start(t)
 	for name, c := range map[string]struct{ acl, reason string }{
 		"unreadable": {"auth::cdrwa,world:anyone:c", "you may not read it"},
-		"hidden":     {"auth::cdrwa,world:anyone:cdrw", "hide its digests"},
+		"hidden":     {"auth::cdrwa,world:anyone:cdr", "hide its digests"},
 		"locking":    {"ip:192.0.2.1:cdrwa,world:anyone:cr", "would lock you out"},
 	} {
 		runAt(t, at, 0, fmt.Sprintf("create /%s x %s\ncreate /%[1]s/old x world:anyone:cdrwa", name, c.acl), asAnna+"cli")
@@ -164,4 +164,35 @@ func TestALockCreatesAChrootOfSeveralLevels(t *testing.T) {
 	runAt(t, at, 0, "create /s x auth::cdrwa", asAnna+"cli")
 	runAt(t, at+"/s/prod/app", 0, "", asAnna+"elect /job true")
 	assert.Equal(t, "anna:cdrwa", aclOf(t, at, "/s/prod"))
+}
+
+func TestAClosedRootProtectsNewZnodes(t *testing.T) {
+	at := embedded.Start(t)
+	runAt(t, at, 0, "setAcl / auth::cdrwa\nput /put x\ncreate -p /p/q x", asAnna+"cli --strict")
+	runAt(t, at, 0, "create /multi x", asAnna+"multi")
+	runAt(t, at, 0, `{"path":"/","text":"x"}`, asAnna+"import /import")
+	runAt(t, at+"/chroot", 0, "", asAnna+"put -p /x y")
+	for path := range strings.FieldsSeq("/put /p /p/q /multi /import /chroot /chroot/x") {
+		assert.Equal(t, "anna:cdrwa", aclOf(t, at, path), path)
+	}
+	runAt(t, at, 0, "", asAnna+"lock /locks/a true")
+	assert.Equal(t, "anna:cdrwa,anna:r", aclOf(t, at, "/locks"))
+}
+
+func TestHiddenDigestsAreLeftOutIfEveryoneMayReadAndWrite(t *testing.T) {
+	at := embedded.Start(t)
+	runAt(t, at, 0, "", asAnna+"create /shared x auth::cdrwa,world:anyone:cdrw,ip:192.0.2.1:a")
+	runAt(t, at, 0, "", "put -p /shared/a/b x")
+	runAt(t, at, 0, "", "lock /shared/lock true")
+	assert.Equal(t, "anyone:cdrw,192.0.2.1:a", aclOf(t, at, "/shared/a/b"))
+}
+
+func TestPutTakesAnACL(t *testing.T) {
+	at := embedded.Start(t)
+	runAt(t, at, 0, "put --acl auth::cdrw /secret one\nput --acl auth::cdrw /secret two\nput /open old", asAnna+"cli --strict")
+	assert.Equal(t, "anna:cdrw", aclOf(t, at, "/secret"))
+	assert.Equal(t, "two\n", runAt(t, at, 0, "", asAnna+"get /secret"))
+	assert.Contains(t, runAt(t, at, console.StatusFailed, "", asAnna+"put --acl auth::cdrwa /open secret"), "everyone may read")
+	assert.Equal(t, "old\n", runAt(t, at, 0, "", "get /open"))
+	runAt(t, at, console.StatusUsage, "", "put --acl anna /other x")
 }

@@ -11,19 +11,19 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
-// parentACLsIdleMax is the pause after which a script reads the parents' ACLs again. No watch reports
-// the change of an ACL, and a pipe may stay open for days.
-const parentACLsIdleMax = time.Second
+// parentACLsAgeMax is how long a script relies on the parents' ACLs that it has read. No watch reports
+// the change of an ACL, and a pipe may stay busy for days.
+const parentACLsAgeMax = time.Second
 
 // parentACLs keeps the ACLs of parents from one line of a script to the next.
 type parentACLs struct {
-	chooser  *defaultacl.Chooser // nil before the first create of a session
-	lastUsed time.Time
+	chooser *defaultacl.Chooser // nil before the first create of a session
+	since   time.Time           // when the chooser was made
 }
 
-func (p *parentACLs) of(zk *client.Client) *defaultacl.Chooser {
-	if p.chooser == nil || time.Since(p.lastUsed) > parentACLsIdleMax {
-		p.chooser = defaultacl.New(zk, defaultacl.ForData)
+func (p *parentACLs) of(zk *client.Client, now time.Time) *defaultacl.Chooser {
+	if p.chooser == nil || now.Sub(p.since) > parentACLsAgeMax {
+		p.chooser, p.since = defaultacl.New(zk, defaultacl.ForData), now
 	}
 	return p.chooser
 }
@@ -48,9 +48,8 @@ func (sh *shell) create(ctx context.Context, path string, data []byte, o client.
 	if sh.link.active {
 		return sh.client.Create2(ctx, path, data, o)
 	}
-	chooser, hasOwnACL := sh.parentACLs.of(sh.client), o.ACL != nil
+	chooser, hasOwnACL := sh.parentACLs.of(sh.client, time.Now()), o.ACL != nil
 	defer func() {
-		sh.parentACLs.lastUsed = time.Now()
 		if hasOwnACL || errors.Is(err, client.ErrNoNode) {
 			chooser.Forget(path)
 		}

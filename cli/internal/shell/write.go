@@ -32,7 +32,7 @@ func writeCommands() []*command {
 			examples: []string{"/greeting hello", "-p --if-missing /app/workers 8", "--ttl 5m /maintenance"},
 			minArgs:  1, maxArgs: 3, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runCreate,
 			long: dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r. Without it, the znode\n" +
-				"takes the ACL of its nearest parent, unless that is the root.\n\n" + ttlHelp,
+				"takes the ACL of its nearest parent, unless that is a root that everyone may read.\n\n" + ttlHelp,
 			flagRules: []flagcheck.Rule{flagcheck.Zero("ttl", "without it, the znode does not expire")},
 			flags: func(f *pflag.FlagSet) {
 				f.BoolP("sequential", "s", false, "append the next sequence number to the name")

@@ -1,9 +1,10 @@
 // Package defaultacl chooses the ACL of a znode that one of zabkeeper's own commands creates, if the
 // user has given none.
 //
-// Contract: the znode takes the ACL of its nearest existing parent, unless that parent is open or
-// is the cluster's root. The recipes' mark and an import's temporary entries are left out. If the
-// ACL cannot be read, has hidden digests, or would lock the client out, the result is a RefusalError.
+// Contract: the znode takes the ACL of its nearest existing parent, unless that parent is open, or is
+// the cluster's root and everyone may read it. The recipes' mark and an import's temporary entries are
+// left out, and so are hidden digests if everyone may read and write. If the ACL cannot be read, has
+// other hidden digests, or would lock the client out, the result is a RefusalError.
 // Servers and the client library never apply this rule, because ZooKeeper does not.
 package defaultacl
 
@@ -161,9 +162,6 @@ const closeTime = 2 * time.Second
 
 // aboveChroot returns the ACL for a missing chroot. Its parents are visible only to a second session.
 func (c *Chooser) aboveChroot(ctx context.Context) ([]wire.ACL, error) {
-	if path.Dir(c.zk.Chroot()) == "/" {
-		return nil, nil
-	}
 	whole, err := c.dialWithoutChroot(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the ACLs above the chroot %s: %w", c.zk.Chroot(), err)

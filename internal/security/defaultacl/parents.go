@@ -66,10 +66,6 @@ func (p *parent) read(ctx context.Context, zk session, need wire.Perms) error {
 	if p.state != unread {
 		return nil
 	}
-	if p.path == "/" && zk.Chroot() == "" {
-		p.state = existing
-		return nil
-	}
 	acl, stat, err := zk.GetACL(ctx, p.path)
 	switch {
 	case errors.Is(err, wire.ErrNoNode):
@@ -78,17 +74,28 @@ func (p *parent) read(ctx context.Context, zk session, need wire.Perms) error {
 		p.state, p.reason = existing, "you may not read it"
 	case err != nil:
 		return err
+	case p.path == "/" && zk.Chroot() == "" && has(EveryonesPerms(acl), wire.PermRead):
+		p.state = existing // such a root only says who may add folders
 	default:
 		p.state = existing
 		p.setACL(lasting(acl, stat))
 		if HidesDigests(acl) && HidesDigests(p.acl) {
-			p.reason = "the servers hide its digests from you"
+			p.dropHiddenDigests()
 		}
 		// The client can create a child only through one of the entries. If none that counts was
 		// dropped, the ACL often shows that this entry is enough.
 		p.usable = slices.Equal(p.acl, withoutRepeats(acl)) && givesEveryCreator(p.acl, need)
 	}
 	return nil
+}
+
+// dropHiddenDigests leaves out the entries that cannot be copied, if their users can still read and write without them.
+func (p *parent) dropHiddenDigests() {
+	if !has(EveryonesPerms(p.acl), ForData) {
+		p.reason = "the servers hide its digests from you"
+		return
+	}
+	p.acl = slices.DeleteFunc(slices.Clone(p.acl), func(entry wire.ACL) bool { return entry.ID.Scheme == "digest" })
 }
 
 func (p *parent) setACL(acl []wire.ACL) {

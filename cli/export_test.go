@@ -155,10 +155,10 @@ func TestImportFindsASecretAtTheEndOfALongInput(t *testing.T) {
 	require.Regexp(t, `(?m)^5000 created, 0 changed, 0 different and kept\n\z`, stderr)
 }
 
-func TestExportOfAPathWithASlashAdvisesAnImportThatWorks(t *testing.T) {
+func TestExportAdvisesAnImportThatWorks(t *testing.T) {
 	address := embedded.Start(t)
 	succeed(t, "create", "--server", address, "/app", "value")
-	status, exported, stderr := run("", "export", "--server", address, "/app/")
+	status, exported, stderr := run("", "export", "--server", address, "/app")
 	require.Zero(t, status, stderr)
 	_, advice, found := strings.Cut(stderr, "zabkeeper import FILE")
 	require.True(t, found, stderr)

@@ -78,7 +78,20 @@ func checkLine(env *cluster.Environment, c *cobra.Command, args, words []string)
 	if slices.Contains(guessNamingCommands, name) {
 		env.Cluster.NameGuess(env.Stderr)
 	}
+	if name == "export" {
+		if err := checkExportedPath(env, args); err != nil {
+			return err
+		}
+	}
 	return checkArguments(c, args, strictness)
+}
+
+// checkExportedPath refuses an empty name, which would export the parent with all its other children.
+func checkExportedPath(env *cluster.Environment, args []string) error {
+	if slices.Contains(args, "") {
+		return flagcheck.Empty("an argument")
+	}
+	return env.Cluster.EmptyNameInPath(cluster.Address(args))
 }
 
 // checkArguments refuses a dash in the place of a file, and empty names in a line that writes.

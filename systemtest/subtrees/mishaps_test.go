@@ -177,6 +177,7 @@ func tryMove(t *trial) bool {
 	for path, z := range before {
 		moved[strings.Replace(path, "/app/data", "/moved", 1)] = z
 	}
+	t.removeQuota()
 	succeeded := t.shell("mv", t.path("/app/data"), t.path("/moved")).status == 0
 	if got := t.settled(""); succeeded || !assert.ObjectsAreEqual(before, got) {
 		assert.Equal(t, moved, got)

@@ -210,11 +210,10 @@ func compareWithCopy(t *trial) {
 
 func nestQuotas(t *trial) {
 	o := t.shell("setquota", "-N", "500", t.path("/app"))
-	assert.Zero(t, o.status)
-	assert.Contains(t, o.stderr, fmt.Sprintf("does not limit writes in 1 node (%s)", t.path("/app/data/queue")))
+	assert.Equal(t, 1, o.status)
+	assert.Contains(t, o.stderr, fmt.Sprintf("there is a quota on 1 node (%s)", t.path("/app/data/queue")))
 	o = t.shell("setquota", "-n", "5", t.path("/app/data/secret"))
 	assert.Zero(t, o.status)
-	assert.Contains(t, o.stderr, fmt.Sprintf("the quota of %s no longer limits", t.path("/app")))
 	limits, _, err := t.owner.Get(t.Context(), path.Join("/zookeeper/quota", t.root, "app/data/secret/zookeeper_limits"))
 	require.NoError(t, err)
 	assert.Contains(t, string(limits), "count=5,")

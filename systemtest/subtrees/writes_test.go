@@ -77,11 +77,15 @@ func applyFile(t *trial) {
 	assert.Zero(t, t.run("", "diff", t.at("/copy"), file).status)
 }
 
-// wantWarningsOfACopy checks what cp and mv say about kinds and quotas.
-func (t *trial) wantWarningsOfACopy(o outcome) {
+// wantWarningOfKinds checks what cp and mv say about containers and TTLs.
+func (t *trial) wantWarningOfKinds(o outcome) {
 	t.Helper()
 	assert.Equal(t, t.server.isZooKeeper, strings.Contains(o.stderr, "does not tell the kind"))
-	assert.Contains(t, o.stderr, fmt.Sprintf("the quota of 1 node (%s/app/data/queue) stays", t.root))
+}
+
+// removeQuota lets mv move the part "data".
+func (t *trial) removeQuota() {
+	require.NoError(t, t.owner.Delete(t.Context(), "/zookeeper/quota"+t.root+"/app/data/queue/zookeeper_limits", client.AnyVersion))
 }
 
 func copyAll(t *trial) {
@@ -95,7 +99,8 @@ func copyAll(t *trial) {
 	o := t.shell("cp", "-r", t.path("/app"), t.path("/copy"))
 	assert.Zero(t, o.status)
 	assert.Contains(t, o.stderr, "/locks/held")
-	t.wantWarningsOfACopy(o)
+	t.wantWarningOfKinds(o)
+	assert.Contains(t, o.stderr, fmt.Sprintf("the quota of 1 node (%s/app/data/queue) stays", t.root))
 	assert.Equal(t, t.before, t.look("/copy"))
 	t.wantUnchanged()
 	t.wantQueueInOrder("/copy/data/queue")
@@ -112,6 +117,10 @@ func copyReadable(t *trial) {
 func moveData(t *trial) {
 	data := t.look("/app/data")
 	o := t.shell("mv", t.path("/app/data"), t.path("/moved"))
+	assert.Equal(t, 1, o.status)
+	assert.Contains(t, o.stderr, fmt.Sprintf("the quota of 1 node (%s/app/data/queue) would stay", t.root))
+	t.removeQuota()
+	o = t.shell("mv", t.path("/app/data"), t.path("/moved"))
 	if t.anonymous {
 		assert.Equal(t, 1, o.status)
 		assert.Contains(t, o.stderr, "/data/secret: permission denied")
@@ -123,7 +132,7 @@ func moveData(t *trial) {
 		return
 	}
 	assert.Zero(t, o.status)
-	t.wantWarningsOfACopy(o)
+	t.wantWarningOfKinds(o)
 	assert.Equal(t, data, t.look("/moved"))
 	assert.Equal(t, t.before.without("/data"), t.look("/app"))
 	t.wantQueueInOrder("/moved/queue")

@@ -44,6 +44,19 @@ func (f *Flags) emptyName(address string, p profile) error {
 	return flagcheck.EmptyInAddress(given)
 }
 
+// EmptyNameInPath returns an error if the subtree that Find returns for this address has an empty name in its path.
+func (f *Flags) EmptyNameInPath(address string) error {
+	if strings.HasPrefix(address, "/") {
+		return cmp.Or(flagcheck.EmptyInPath(address), f.EmptyNameInPath(""))
+	}
+	p, err := f.namedProfile()
+	if err != nil {
+		return nil // Find reports it
+	}
+	_, chroot, _ := strings.Cut(cmp.Or(address, f.server, p.Servers, envvars.Read().Servers), "/")
+	return flagcheck.EmptyInPath("/" + chroot)
+}
+
 func hasEmptyPassword(auth string) bool {
 	parts := strings.Split(auth, ":")
 	return len(parts) == 3 && (parts[0] == "digest" || parts[0] == "sasl") && parts[2] == ""

@@ -40,7 +40,8 @@ func moveCommand() *command {
 	return &command{name: "mv", args: "FROM TO", short: "Move a znode and everything below it in one transaction",
 		examples: []string{"/staging /app"},
 		minArgs:  2, maxArgs: 2, paths: 2, mutates: true, noTimeout: true, topLevel: true, run: runMove,
-		long: "TO must not exist yet. If another client changes one of the znodes, nothing is moved.\n" + copyHelp}
+		long: "TO must not exist yet. If another client changes one of the znodes, nothing is moved.\n" +
+			"A subtree that has a quota cannot be moved.\n" + copyHelp}
 }
 
 func checkPaths(from, to string) error {
@@ -102,6 +103,9 @@ func runMove(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err := checkPaths(from, to); err != nil {
 		return result{}, err
 	}
+	if err := sh.checkNoQuotaIsLeft(ctx, from); err != nil {
+		return result{}, err
+	}
 	done, err := remote.Move(ctx, sh.client, from, to)
 	if failed, ok := errors.AsType[*remote.MoveError](err); ok {
 		err = explainTransfer(failed.Unwrap(), from)
@@ -110,7 +114,6 @@ func runMove(ctx context.Context, sh *shell, in *input) (result, error) {
 		return result{}, err
 	}
 	printWarnings(sh.Stderr, done.Warnings...)
-	sh.warnOfQuotasLeft(ctx, from)
 	return sh.transferred("Moved", done.Nodes, to), nil
 }
 

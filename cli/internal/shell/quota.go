@@ -42,7 +42,7 @@ func quotaCommands() []*command {
 			examples: []string{"-N 10000 /app", "-B 50MB /app"},
 			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSetQuota,
 			long: "Servers refuse writes above -N or -B. ZooKeeper, and a server with a zoo.cfg, do so only\n" +
-				"with enforceQuota=true; without it, they log such writes.",
+				"with enforceQuota=true; without it, they log such writes. A new quota cannot be above or below another.",
 			flags: func(f *pflag.FlagSet) {
 				for _, l := range limitFlags {
 					f.IntP(l.flag, l.letter, -1, l.usage)
@@ -120,7 +120,8 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 		return result{}, &usageError{"give a limit: -n, -b, -N or -B"}
 	}
 	values, err := sh.limitsOf(ctx, dir) // limits that the flags do not name are kept
-	if err != nil && !errors.Is(err, client.ErrNoNode) {
+	isNew := errors.Is(err, client.ErrNoNode)
+	if err != nil && !isNew {
 		return result{}, err
 	}
 	for _, l := range limitFlags {
@@ -136,15 +137,17 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil && !errors.Is(err, client.ErrNoAuth) { // ErrNoAuth shows that the node exists
 		return result{}, err
 	}
+	if isNew {
+		if err := sh.checkNotNested(ctx, in.args[0]); err != nil {
+			return result{}, err
+		}
+	}
 	if err := sh.client.EnsurePath(ctx, dir+quotaUsage); err != nil {
 		return result{}, err
 	}
 	_, err = sh.client.Create(ctx, dir+quotaLimits, []byte(text), client.CreateOptions{})
 	if errors.Is(err, client.ErrNodeExists) {
 		_, err = sh.client.Set(ctx, dir+quotaLimits, []byte(text), client.AnyVersion)
-	}
-	if err == nil {
-		sh.warnOfNestedQuotas(ctx, in.args[0])
 	}
 	if err == nil && (in.int("count-hard") >= 0 || in.int("bytes-hard") >= 0) {
 		sh.printHint("servers with a zoo.cfg refuse writes above this limit only if it has enforceQuota=true")

@@ -54,8 +54,12 @@ func (sh *shell) noteAddress(address string) {
 	}
 }
 
-// checkTarget refuses a write whose cluster or arguments may come from an unset variable.
+// checkTarget refuses a write whose cluster or arguments may come from an unset variable. It also refuses such a path for stat,
+// because scripts take its success as proof that a znode exists.
 func (sh *shell) checkTarget(c *command, in *input) error {
+	if c.name == "stat" && sh.mode != interactive && !sh.link.active {
+		return asUsageError(c.emptyName(in))
+	}
 	if !sh.isStrict(c) {
 		return nil
 	}

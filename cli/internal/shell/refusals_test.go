@@ -31,7 +31,7 @@ func TestEveryWriteRefusesEmptyWords(t *testing.T) {
 
 		for i := range min(c.paths, len(valid)) {
 			for _, path := range []string{"/a/", "//a", "/a//b", "a/"} {
-				assert.Equal(t, c.changesCluster(), parse(oneCommand, with(i, path)...) != nil, "%s %s", c.name, path)
+				assert.Equal(t, c.changesCluster() || c.name == "stat", parse(oneCommand, with(i, path)...) != nil, "%s %s", c.name, path)
 				assert.NoError(t, parse(interactive, with(i, path)...), "%s %s", c.name, path)
 			}
 		}

@@ -111,6 +111,9 @@ func (sh *shell) reasonToStop(line string, err error) (status int, reason error)
 		return console.StatusFailed, errors.New("a multi has failed")
 	case errors.Is(err, errInterrupted):
 		return console.StatusFailed, errInterrupted
+	// A later line may delete the original.
+	case name == "cp", name == "mv":
+		return console.StatusFailed, fmt.Errorf("%s has failed", name)
 	// No later write could run either, and the link's exit status would be that of the last line, such as quit.
 	case errors.Is(err, sh.refusedFlag):
 		return console.StatusFailed, errors.New("the command line has a mistake")

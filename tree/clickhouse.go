@@ -63,7 +63,11 @@ func (t *Tree) appendFilteredList(op wire.OpCode, r *wire.Reader, q *query, dst 
 func (t *Tree) appendListed(dst []byte, n *znode, filter wire.ListFilter, q *query) ([]byte, []*znode, wire.ErrorCode) {
 	start, listed := len(dst), []*znode{}
 	dst = wire.AppendInt(dst, 0)
+	unlisted := n.unlistedChild()
 	for child := range n.children().all {
+		if child == unlisted {
+			continue
+		}
 		q.cost++
 		if q.truncated = q.budgetSpent(dst); q.truncated {
 			break

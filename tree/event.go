@@ -108,7 +108,7 @@ func (r *WatchRegistry) fire(z zxid.Zxid, settings Settings, steps []pendingEven
 		delivered += len(ids)
 		ids = sortedUnique(ids)
 		r.deliver(ids, Event{Type: s.kind, Path: s.path, Zxid: int64(z), acl: s.acl, settings: settings}, sink)
-		if s.kind != wire.EventNodeDataChanged {
+		if changesList(s.kind, s.path) {
 			ids = r.child.take(s.parent, ids[:0])
 			delivered += len(ids)
 			r.deliver(ids, Event{

@@ -53,7 +53,7 @@ func (r *WatchRegistry) fireBatch(z zxid.Zxid, settings Settings, steps []pendin
 			b.addWatchers(&r.child, s.path)
 		}
 		b.add(s.kind, s.path, s.acl)
-		if s.kind != wire.EventNodeDataChanged {
+		if changesList(s.kind, s.path) {
 			b.addWatchers(&r.child, s.parent)
 			b.add(wire.EventNodeChildrenChanged, s.parent, s.parentACL)
 		}
@@ -111,7 +111,7 @@ func (b *batcher) addWatchers(table *watchTable, path string) {
 
 // addRecursiveWatchers adds the recursive watchers of path's ancestors.
 func (b *batcher) addRecursiveWatchers(path string) {
-	if len(b.registry.recursive.count) == 0 {
+	if len(b.registry.recursive.count) == 0 || isUnlisted(path) {
 		return
 	}
 	if parent := wire.Parent(path); parent != b.parent {

@@ -50,7 +50,13 @@ func (t *Tree) checkStat(c *change, s *Step) wire.ErrorCode {
 	var expected wire.Stat
 	r := wire.NewReader(s.stat[:])
 	expected.Decode(&r)
-	actual := statFields(t.node(s.Path).stat())
+	n := t.node(s.Path)
+	stat := n.stat()
+	if n.unlistedChild() != nil { // the outcome of a stored transaction depends on the stored children
+		stat.NumChildren++
+		stat.Cversion--
+	}
+	actual := statFields(stat)
 	for i, want := range statFields(expected) {
 		if want != -1 && want != actual[i] {
 			return wire.ErrBadVersion

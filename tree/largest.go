@@ -20,7 +20,9 @@ func (n *znode) measure() Subtree {
 // Subtree returns the size of the subtree at path, without visiting it.
 func (t *Tree) Subtree(path string) (Subtree, bool) {
 	if n := t.nodes.find(path); n != nil {
-		return n.measure(), true
+		size := n.measure()
+		size.Nodes -= t.unlistedBelow(n)
+		return size, true
 	}
 	return Subtree{}, false
 }

@@ -32,10 +32,10 @@ func (t *Tree) appendPage(req *wire.ListPageRequest, q *query, dst []byte) ([]by
 	if bytes.Compare(req.Prefix, first) > 0 {
 		first = req.Prefix
 	}
-	after, prefix := string(req.After), string(req.Prefix)
+	after, prefix, unlisted := string(req.After), string(req.Prefix), n.unlistedChild()
 	n.children().from(string(first), func(child *znode) bool {
 		name := child.name()
-		if name == after {
+		if name == after || child == unlisted {
 			return true
 		}
 		if !strings.HasPrefix(name, prefix) {

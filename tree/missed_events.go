@@ -217,7 +217,7 @@ func (m *MissedEvents) stepWatched(send func(*Event)) {
 	if fired || m.persistent[path] || m.watchedFromAbove(path) {
 		send(m.eventOf(kind, path, int64(e.zxid), chunk.acls[e.acl], e.settings))
 	}
-	if kind == wire.EventNodeDataChanged || len(m.child)+len(m.persistent) == 0 {
+	if !changesList(kind, path) || len(m.child)+len(m.persistent) == 0 {
 		return
 	}
 	if parent := wire.Parent(path); takeOneShot(m.child, parent) || m.persistent[parent] {
@@ -236,6 +236,9 @@ func takeOneShot(watches map[string]bool, path string) bool {
 
 // watchedFromAbove reports whether there is a recursive watch on path or on one of its ancestors.
 func (m *MissedEvents) watchedFromAbove(path string) bool {
+	if isUnlisted(path) {
+		return m.recursive[path]
+	}
 	for _, n := range m.recursiveLengths {
 		if n > len(path) {
 			break

@@ -259,7 +259,7 @@ const namesPerUnit = 16
 // appendChildren appends the names of n's children. It reserves the capacity first, because for a long list, growing
 // dst would take longer than everything else.
 func appendChildren(dst []byte, n *znode, q *query) []byte {
-	count := n.childCount()
+	count, unlisted := n.listedCount(), n.unlistedChild()
 	q.cost += count / namesPerUnit
 	if q.truncated = q.budgetSpent(dst); q.truncated {
 		return dst
@@ -270,7 +270,9 @@ func appendChildren(dst []byte, n *znode, q *query) []byte {
 	}
 	dst = wire.AppendInt(slices.Grow(dst, size), int32(count))
 	for child := range n.children().all {
-		dst = wire.AppendString(dst, child.name())
+		if child != unlisted {
+			dst = wire.AppendString(dst, child.name())
+		}
 	}
 	return dst
 }
@@ -346,11 +348,7 @@ func (t *Tree) appendDescendants(path []byte, q *query, dst []byte) ([]byte, wir
 	if len(path) > 0 {
 		count--
 	}
-	// People compare the number for the whole tree with ZooKeeper's after a move, so it leaves out our own znode.
-	if n == t.root && t.nodes.find(PathEpochs) != nil {
-		count--
-	}
-	return wire.AppendInt(dst, int32(count)), wire.OK
+	return wire.AppendInt(dst, int32(count-t.unlistedBelow(n))), wire.OK
 }
 
 // appendMultiRead answers each read separately, so an error such as a missing znode does not affect the other reads. A

@@ -385,7 +385,7 @@ func (r *WatchRegistry) Remove(id WatcherID, kind wire.WatcherType, path []byte)
 // takeData collects the watchers of a data event at path.
 func (r *WatchRegistry) takeData(path string, ids []WatcherID) []WatcherID {
 	ids = r.data.take(path, ids)
-	if len(r.recursive.count) == 0 {
+	if len(r.recursive.count) == 0 || isUnlisted(path) {
 		return ids
 	}
 	above := &r.recursive

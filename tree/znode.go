@@ -192,7 +192,7 @@ func (n *znode) putStat(s *wire.Stat) {
 		return
 	}
 	s.Pzxid = int64(extra.pzxid)
-	s.NumChildren = int32(n.childCount())
+	s.NumChildren = int32(n.listedCount())
 	s.Cversion = int32(2*extra.created) - s.NumChildren
 	s.Aversion = extra.aversion
 	s.EphemeralOwner = 0

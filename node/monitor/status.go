@@ -174,7 +174,7 @@ func (m *Monitor) znodes() int {
 	}
 	m.state.RLock()
 	defer m.state.RUnlock()
-	return m.state.Current().Tree.NodeCount()
+	return m.state.Current().Tree.ListedNodeCount()
 }
 
 func (m *Monitor) watchCounts() (connections, paths, total int) {

@@ -69,8 +69,8 @@ func checkEmptyServer(t *testing.T, s *Server) {
 		equal(t, "/zookeeper", u.stat("/zookeeper"), wire.Stat{Cversion: -2, NumChildren: 2})
 		equal(t, "/zookeeper/quota", u.stat("/zookeeper/quota"), wire.Stat{})
 		config, want := u.stat("/zookeeper/config"), wire.Stat{Aversion: -1}
-		if slices.Equal(u.children("/zookeeper/config"), []string{"epochs"}) { // only zabkeeper has that znode
-			want.NumChildren, want.Cversion, want.Pzxid = 1, config.Cversion, config.Pzxid
+		if config.Pzxid != 0 { // zabkeeper has an unlisted child there
+			want.Cversion, want.Pzxid = config.Cversion, config.Pzxid
 		}
 		equal(t, "/zookeeper/config", config, want)
 		equal(t, "system nodes", u.children("/zookeeper"), []string{"config", "quota"})

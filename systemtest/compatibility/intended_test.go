@@ -88,13 +88,6 @@ var intendedDifferences = []intendedDifference{
 		return skipBothIf(s.kind == stepMoveSession && a != nil && b != nil && a.what == "old connection silent" &&
 			b.what == "old connection closed")
 	}},
-	{"/zookeeper has one more descendant, config/epochs", func(_ *step, a, b *observation) (int, int) {
-		if !areRepliesToSameRequest(a, b) || a.req.text != `getAllChildrenNumber "/zookeeper"` {
-			return 0, 0
-		}
-		x, y := wire.NewReader(a.reply.Body), wire.NewReader(b.reply.Body)
-		return skipBothIf(a.reply.Err == b.reply.Err && y.Int() == x.Int()+1)
-	}},
 	{"clients cannot delete containers", func(_ *step, a, b *observation) (int, int) {
 		refused := b != nil && b.what == "reply" && b.req.tags&tagUnanswered != 0 &&
 			b.reply.Err == wire.ErrUnimplemented

@@ -94,8 +94,7 @@ func (st *testbed) queryZnodes(v view, state string, s *Server) {
 	u := connect(st.T, s)
 	for _, path := range []string{"/zookeeper", "/zookeeper/quota", "/zookeeper/config"} {
 		data, stat := u.get(path)
-		children := slices.DeleteFunc(u.children(path), func(name string) bool { return path+"/"+name == "/zookeeper/config/epochs" })
-		v[state+": "+path] = fmt.Sprintf("%s\nchildren %v\nACL %v\nlengths %d %d\n", data, children, u.acl(path),
+		v[state+": "+path] = fmt.Sprintf("%s\nchildren %v\nACL %v\nlengths %d %d\n", data, u.children(path), u.acl(path),
 			int(stat.DataLength)-len(data), int(u.stat(path).DataLength)-len(data))
 	}
 	u.do(wire.OpCloseSession, nil)

@@ -167,7 +167,7 @@ func TestBackupLeavesNothing(t *testing.T) {
 	left := func() []string {
 		names, err := k.Children(t.Context(), "/zookeeper/config")
 		require.NoError(t, err)
-		return slices.DeleteFunc(names, func(name string) bool { return name == "epochs" })
+		return names
 	}
 	folder := t.TempDir()
 	run(t, "backup", "create", folder, cluster.Addresses()[0])

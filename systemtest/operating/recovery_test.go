@@ -4,7 +4,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -126,7 +125,6 @@ func TestBackupRenewsItsInvitation(t *testing.T) {
 	require.NoError(t, operator.AddAuth(t.Context(), wire.SchemeOperator, nil))
 	names, err := operator.Children(t.Context(), "/zookeeper/config")
 	require.NoError(t, err)
-	names = slices.DeleteFunc(names, func(name string) bool { return name == "epochs" })
 	require.Len(t, names, 1)
 	for range 3 {
 		processes.Eventually(t, "there is an invitation to delete", func() bool {

@@ -89,7 +89,7 @@ func (s *Server) addSizes(q *peerRequest, subtrees table, total *top.Usage) {
 			size, _ := st.Tree.Subtree(path)
 			r.Znodes, r.Stored = float64(size.Nodes), float64(size.Bytes)
 		}
-		total.Znodes, total.Stored = float64(st.Tree.NodeCount()), float64(st.Tree.Bytes())
+		total.Znodes, total.Stored = float64(st.Tree.ListedNodeCount()), float64(st.Tree.Bytes())
 	})
 }
 

@@ -16,6 +16,7 @@ type health struct {
 	full       atomic.Bool  // the disk has no space for the next file of the log
 	writesWait atomic.Bool  // see Engine.WritesWait
 	damaged    atomic.Bool  // stored data has been damaged for at least repairGrace
+	reapsLate  atomic.Bool  // see Replica.ReapsLate
 	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
 	pausedFor  atomic.Int64 // the total length of the process's pauses up to that tick
 
@@ -33,6 +34,7 @@ const followersEvery = time.Second
 // noteHealth logs changes of the server's health, and publishes them for other goroutines.
 func (e *Engine) noteHealth() {
 	e.health.tickedAt.Store(int64(e.lastTick))
+	e.health.reapsLate.Store(e.replica.ReapsLate())
 	e.noteStuckDisk()
 	e.noteWaitingWrites()
 	e.noteOwnLag()
@@ -147,6 +149,9 @@ func (e *Engine) Observations() []diagnosis.Observation {
 	all := slices.Concat(e.ownProblems(), e.divergence.observations(), e.mismatches.observations(), e.replacedMachines())
 	if failure := e.health.snapshotFailure.Load(); failure != nil {
 		all = append(all, diagnosis.Observation{Code: diagnosis.SnapshotsFail, Evidence: *failure})
+	}
+	if e.health.reapsLate.Load() {
+		all = append(all, diagnosis.Observation{Code: diagnosis.ReapingBehind, Evidence: "the removals of one scan take longer than reap_interval"})
 	}
 	if why := e.whyOutdated(); why != "" {
 		all = append(all, diagnosis.Observation{Code: diagnosis.TableOutdated, Evidence: why})

@@ -16,6 +16,7 @@ import (
 // waits only until a batch is on its own disk, so several batches can be in flight.
 type ordering struct {
 	waiting          []byte    // framed transactions in order of arrival
+	taken            int64     // how many bytes have left that queue
 	newest           zxid.Zxid // the last record of the newest batch
 	inFlight         zxid.Zxid // the same zxid while transactions must wait for that batch; otherwise 0
 	identified       zxid.Zxid // the record with the id of the latest epoch that has one; see identifyEpoch
@@ -134,6 +135,7 @@ func (r *Replica) orderWaiting() {
 		}
 		rest = later
 	}
+	order.taken += int64(len(order.waiting) - len(rest))
 	order.waiting = order.waiting[:copy(order.waiting, rest)]
 	if len(rest) == 0 && cap(order.waiting) > 2*waitingBytesMax {
 		order.waiting = nil // do not keep the memory of one huge burst

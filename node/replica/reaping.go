@@ -13,8 +13,7 @@ import (
 // too long.
 type Reaping struct {
 	Interval clock.Millis // the time between two scans of the tree; 0 disables reaping
-	// PerMinute limits the removals in a minute. They are evenly spaced, so that a tree full of expired nodes causes no
-	// burst of writes.
+	// PerMinute limits the removals in a minute, and spaces them evenly. With 0, they go as fast as the cluster commits them.
 	PerMinute int
 	// NeverUsedMs is the age at which containers that never had a child are removed; 0 keeps them.
 	NeverUsedMs int64
@@ -26,6 +25,9 @@ type reaper struct {
 	scan     tree.ReapScan
 	idle     []string // the nodes that the last part of the scan has found due for removal
 	pace     reapPace
+	late     bool // the removals of the current or the last scan have outlasted the interval
+	// queuedUpTo is the value of ordering.taken at which the latest removal has left the queue.
+	queuedUpTo int64
 	// missed counts, for each guest (a server that follows without being a member), the consecutive scans during which
 	// it was absent. The key is the path of the znode that holds its permission.
 	missed map[string]int
@@ -44,7 +46,7 @@ type reapPace struct {
 
 // due reports whether the next removal may happen now.
 func (p *reapPace) due(now clock.Millis, perMinute int) bool {
-	return p.done*60_000 <= int64(now-p.from)*int64(perMinute)
+	return perMinute == 0 || p.done*60_000 <= int64(now-p.from)*int64(perMinute)
 }
 
 // reap proposes the removal of idle nodes, which are those that are due for removal. The tree checks each one again
@@ -55,6 +57,7 @@ func (r *Replica) reap() {
 		reaper.scan = tree.ReapScan{}
 		reaper.idle = nil
 		reaper.missed = nil
+		reaper.late = false
 		return
 	}
 	if reaper.membersChanged {
@@ -64,12 +67,27 @@ func (r *Replica) reap() {
 	if len(reaper.idle) == 0 {
 		r.findIdle()
 	}
+	switch isOverdue := r.now > reaper.nextScan; {
+	case isOverdue && len(reaper.idle) > 0:
+		reaper.late = true
+	case !isOverdue && !reaper.working():
+		reaper.late = false
+	}
+	// The queue has the removals of only one step, which bounds its memory, and the wait of the clients' writes behind them.
+	if r.order.taken < reaper.queuedUpTo {
+		return
+	}
 	for len(reaper.idle) > 0 && reaper.pace.due(r.now, r.opt.Reaping.PerMinute) && r.core.CanPropose() {
 		r.propose(reapTransaction(reaper.idle[0]))
 		reaper.idle = reaper.idle[1:]
 		reaper.pace.done++
+		reaper.queuedUpTo = r.order.taken + int64(len(r.order.waiting))
 	}
 }
+
+// ReapsLate reports whether this server leads, and needs longer than the interval to remove what a scan finds. It stays set until a
+// scan has ended in time.
+func (r *Replica) ReapsLate() bool { return r.reaper.late }
 
 // findIdle continues the scan for nodes to remove, or begins a new scan, when that is due.
 func (r *Replica) findIdle() {

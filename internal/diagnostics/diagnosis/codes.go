@@ -58,6 +58,7 @@ const (
 	SlowDisk           Code = "slow_disk"
 	SlowRequests       Code = "slow_requests"
 	LargeZnode         Code = "large_znode"
+	ReapingBehind      Code = "reaping_behind"
 	SessionsExpired    Code = "sessions_expired"
 )
 
@@ -192,6 +193,8 @@ var Catalogue = []Entry{
 		"Run 'zabkeeper top' to find a client that floods the cluster. Then check the disks and the network."},
 	{LargeZnode, Notice, "a-znode-is-too-large", "A znode or its list of children is close to the size at which clients are disconnected, or above it.",
 		"Shrink the znode, or delete children that are not needed. Or raise jute.maxbuffer on the clients and frame_bytes_max on the servers."},
+	{ReapingBehind, Notice, "memory-runs-out", "The removal of empty containers and expired TTL znodes is behind.",
+		"If this lasts, raise reap_max on all servers, or znode.container.maxPerMinute in a zoo.cfg."},
 	{SessionsExpired, Notice, "a-session-has-expired", "Sessions have expired.",
 		"Search the servers' logs for 'session expired', which names each client."},
 }

@@ -129,7 +129,11 @@ func (q *contender) blockers(ctx context.Context) ([]member, error) {
 		_, number, _ := sequence(name)
 		return number >= own
 	})
-	ahead := contendersOf(earlier, q.blockedBy...)
+	unknown, err := unknownContenders(ctx, q.c, q.path, earlier)
+	if err != nil {
+		return nil, err
+	}
+	ahead := inQueueOrder(append(contendersOf(earlier, q.blockedBy...), unknown...))
 	// This contender is a semaphore's lease. Other leases do not block it, because the semaphore has already counted
 	// them and found one free.
 	if q.head != "" {

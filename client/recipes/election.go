@@ -64,11 +64,17 @@ func (e *Election) leader(ctx context.Context) (Leader, watch, error) {
 	c, path := e.lock.c, e.lock.path
 	for {
 		names, joined, err := childrenW(ctx, c, path)
-		queue := contendersOf(names, allInfixes...)
-		if err != nil || len(queue) == 0 {
+		if err != nil {
 			return Leader{}, joined, err
 		}
+		queue, err := wholeQueue(ctx, c, path, names)
+		if err == nil && len(queue) == 0 {
+			return Leader{}, joined, nil
+		}
 		joined.stop()
+		if err != nil {
+			return Leader{}, watch{}, err
+		}
 		data, stat, gone, err := getW(ctx, c, zpath.Child(path, queue[0].name))
 		if !errors.Is(err, client.ErrNoNode) {
 			return Leader{string(data), stat.Czxid}, gone, err

@@ -44,24 +44,14 @@ func plainLeases(ctx context.Context, c *client.Client, path string, names []str
 
 // ephemeralIDs returns the ephemeral children whose names are only an ID. It skips persistent children, because the
 // path of another recipe may have such a name too.
-func ephemeralIDs(ctx context.Context, c *client.Client, path string, names []string) (leases []member, err error) {
+func ephemeralIDs(ctx context.Context, c *client.Client, path string, names []string) ([]member, error) {
+	var leases []member
 	for _, name := range names {
-		if !isPlainID(name) {
-			continue
-		}
-		var stat client.Stat
-		err := retryWhileUnknown(func() (err error) {
-			stat, _, err = c.Exists(ctx, zpath.Child(path, name))
-			return err
-		})
-		if err != nil && !errors.Is(err, client.ErrNoAuth) {
-			return nil, err
-		}
-		if err != nil || stat.EphemeralOwner != 0 { // an unreadable znode may be a lease
+		if isPlainID(name) {
 			leases = append(leases, member{name: name, id: name})
 		}
 	}
-	return leases, nil
+	return keepEphemeral(ctx, c, path, leases)
 }
 
 // parseLeaseCount parses the data of a semaphore's path, which is the number of leases.
@@ -73,7 +63,11 @@ func parseLeaseCount(data []byte) (n int, ok bool) {
 // participants returns the holders of plain leases, and then the queue at path.
 func participants(ctx context.Context, c *client.Client, path string, names []string) ([]member, error) {
 	plain, err := plainLeases(ctx, c, path, names)
-	return append(plain, contendersOf(names, allInfixes...)...), err
+	if err != nil {
+		return nil, err
+	}
+	queue, err := wholeQueue(ctx, c, path, names)
+	return append(plain, queue...), err
 }
 
 // countLeases returns how many participants at the front of the queue hold a lease, and whether a lock's participant

@@ -28,6 +28,7 @@ type LockOptions struct {
 // go-zookeeper's locks at the same path, and for those of a Semaphore. kazoo's and
 // go-zookeeper's Lock and Curator's InterProcessMutex wait for it, because a participant
 // has a znode with the name that each of them knows. It refuses the path of a semaphore of Curator.
+// Any other ephemeral, sequential child counts as a writer, but its library may not wait in turn.
 //
 // Guarantees: while a participant's znode exists and is first in the queue, no other
 // participant holds the lock. Release deletes the znode, and so does the end of the

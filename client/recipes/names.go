@@ -21,7 +21,8 @@ const (
 var (
 	curatorInfixes = []string{infixCuratorLock, infixCuratorLatch, infixCuratorWrite, infixCuratorRead}
 	writerInfixes  = []string{infixLock, infixCuratorLock, infixCuratorLatch, infixCuratorWrite}
-	allInfixes     = append([]string{infixRead, infixCuratorRead}, writerInfixes...)
+	readerInfixes  = []string{infixRead, infixCuratorRead}
+	allInfixes     = slices.Concat(readerInfixes, writerInfixes)
 )
 
 // Servers append ten digits to the name of a sequential znode. After 9999999999 zabkeeper
@@ -66,6 +67,10 @@ func queueOf(names []string, infixes ...string) []member {
 			queue = append(queue, member{name, number, strings.TrimSuffix(prefix, infixes[i])})
 		}
 	}
+	return inQueueOrder(queue)
+}
+
+func inQueueOrder(queue []member) []member {
 	slices.SortFunc(queue, func(a, b member) int { return cmp.Compare(a.number, b.number) })
 	return queue
 }

@@ -66,11 +66,11 @@ func countHolders(all []member) int {
 	if leases, _ := countLeases(all); leases > 0 {
 		return leases
 	}
-	writers := queueOf(namesOf(all), writerInfixes...)
-	if len(writers) == 0 {
+	writer := slices.IndexFunc(all, func(m member) bool { return len(queueOf([]string{m.name}, readerInfixes...)) == 0 })
+	if writer < 0 {
 		return len(all)
 	}
-	return max(slices.Index(all, writers[0]), 1)
+	return max(writer, 1)
 }
 
 func pathsOf(dir string, members []member) (paths []string) {

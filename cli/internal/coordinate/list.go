@@ -1,9 +1,11 @@
 package coordinate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -81,8 +83,8 @@ type candidate struct {
 const namesAtOnce = 64
 
 // readParticipants leaves out those who leave the queue meanwhile.
-func readParticipants(ctx context.Context, c *client.Client, path string) ([]participant, error) {
-	holders, waiters, err := recipes.Participants(ctx, c, path)
+func readParticipants(ctx context.Context, c *client.Client, dir string) ([]participant, error) {
+	holders, waiters, err := recipes.Participants(ctx, c, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +95,8 @@ func readParticipants(ctx context.Context, c *client.Client, path string) ([]par
 		if errors.Is(err, client.ErrNoNode) {
 			return nil
 		}
-		read[i] = &participant{string(name), i < len(holders)}
+		// Not every library stores a name in the znode.
+		read[i] = &participant{cmp.Or(string(name), path.Base(znodes[i])), i < len(holders)}
 		return err
 	})
 	var present []participant

@@ -1,13 +1,16 @@
 package recipes_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -78,6 +81,68 @@ func TestTheBackgroundDoesNotOutliveTheLock(t *testing.T) {
 				require.Equal(t, test.status, cmd.ProcessState.ExitCode())
 				require.Equal(t, test.how == "left", runs(child))
 			})
+		}
+	}
+}
+
+// TestLockLetsADaemonGo: only a program that has both left the session and closed the inherited files is a daemon.
+func TestLockLetsADaemonGo(t *testing.T) {
+	t.Parallel()
+	c := processes.New(t, 1)
+	keepInheritedFilesFromChildren(t)
+	const closed = "</dev/null >/dev/null 2>&1"
+	for name, test := range map[string]struct {
+		command, wrapper, files string
+		awaited, survives       bool
+	}{
+		"daemon":           {"lock", "setsid", closed + " 3>&-", false, true},
+		"same-session":     {"lock", "env", closed + " 3>&-", true, false},
+		"keeps-a-file":     {"lock", "setsid", closed, true, false},
+		"keeps-its-output": {"lock", "setsid", "5>&2 " + closed + " 3>&-", true, false},
+		"election":         {"elect", "setsid", closed + " 3>&-", false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			script := test.wrapper + ` sh -c 'echo $$ >child; exec sleep 600' ` + test.files + ` & until [ -s child ]; do sleep 0.01; done; exit 7`
+			cmd := exec.CommandContext(ctx, processes.Binary, test.command, "--server", c.Addresses()[0], "/"+name, "sh", "-c", script)
+			cmd.Dir = t.TempDir()
+			cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+			messages, err := os.Create(filepath.Join(cmd.Dir, "messages"))
+			require.NoError(t, err)
+			defer messages.Close()
+			extra, err := os.Create(filepath.Join(cmd.Dir, "extra"))
+			require.NoError(t, err)
+			defer extra.Close()
+			cmd.Stderr, cmd.ExtraFiles = messages, []*os.File{extra}
+			require.NoError(t, cmd.Start())
+			child := awaitNumber(t, filepath.Join(cmd.Dir, "child"))
+			defer func() {
+				if runs(child) {
+					_ = syscall.Kill(child, syscall.SIGKILL)
+				}
+			}()
+			if test.awaited {
+				processes.Eventually(t, "lock names the program", func() bool {
+					text, _ := os.ReadFile(messages.Name())
+					return strings.Contains(string(text), fmt.Sprint(" with PID ", child))
+				})
+				require.NoError(t, syscall.Kill(child, syscall.SIGKILL))
+			}
+			_ = cmd.Wait()
+			require.Equal(t, 7, cmd.ProcessState.ExitCode())
+			require.Equal(t, test.survives, runs(child))
+		})
+	}
+}
+
+// keepInheritedFilesFromChildren hides the descriptors that the shell or CI has left open in this process.
+func keepInheritedFilesFromChildren(t *testing.T) {
+	entries, err := os.ReadDir("/proc/self/fd")
+	require.NoError(t, err)
+	for _, entry := range entries {
+		if fd, _ := strconv.Atoi(entry.Name()); fd > syscall.Stderr {
+			syscall.CloseOnExec(fd)
 		}
 	}
 }

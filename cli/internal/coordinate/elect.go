@@ -25,7 +25,7 @@ after --grace. If no server answers, KILL comes before another leader can start,
 leaves a fifth of --session-timeout at most. The machine then stands for election again.
 
 In the command's environment, ZABKEEPER_FENCING_TOKEN is a number that is higher for
-every new leader, and ZABKEEPER_SERVERS names the election's cluster.
+every new leader. Unless you have set ZABKEEPER_SERVERS, it names the election's cluster.
 'zabkeeper elect --list PATH' shows who leads and who is next.
 
 Exit status: the command's own (128+N if signal N ended it), or

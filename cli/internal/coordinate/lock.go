@@ -95,15 +95,16 @@ next in the queue. Standard error shows how many are ahead.
 In the command's environment, ZABKEEPER_FENCING_TOKEN is a number that is higher for
 every new holder. Whatever the command writes to should refuse a lower number than it
 has seen before: nothing else can stop a command that was paused for longer than the
-session timeout. ZABKEEPER_SERVERS names the lock's cluster, so that zabkeeper's commands
-use it too.
+session timeout. Unless you have set ZABKEEPER_SERVERS, it names the lock's cluster, so
+that zabkeeper's commands use it too. If yours differs, they must name a cluster.
 
 If the lock is lost, the command and all that it has started get TERM, and KILL after
 --grace. If no server answers, KILL comes before another holder can start, which leaves a
 fifth of --session-timeout at most. If the command is terminated, its programs are
 ended in the same way before the lock is released. If it exits by itself, the lock is
-held until all that it has left in the background has ended. A command that is suspended
-with Ctrl-Z keeps the lock.
+held until all that it has left in the background has ended, except for daemons that have
+called setsid and closed the inherited files. A command that is suspended with Ctrl-Z
+keeps the lock.
 
 Exit status: the command's own (128+N if signal N ended it), or
   123  the lock was lost, and the command was stopped

@@ -36,23 +36,23 @@ func (l *lockedCommand) endBackground(j *job.Job, held *recipes.Held, timeout ti
 	}
 }
 
-// awaitBackground keeps the lock until the programs that the command has left have ended. It returns
+// awaitBackground keeps the lock until the programs that the command has left have ended or detached. It returns
 // the command's status, unless a signal or the loss of the lock has cut their work short.
 func (l *lockedCommand) awaitBackground(j *job.Job, held *recipes.Held, timeout time.Duration, status int) (_ int, lost bool) {
 	tick := time.NewTicker(backgroundInterval)
 	defer tick.Stop()
 	var reporter sync.WaitGroup
 	defer reporter.Wait()
-	for announced := false; j.Running(); {
+	for announced := false; j.Working(); {
 		select {
 		case <-tick.C:
-			if !announced && j.Running() {
+			if !announced && j.Working() {
 				announced = true
 				names := programNames(j)
 				// A write that blocks on a full pipe must not delay the reaction to a lost lock.
 				reporter.Go(func() {
 					l.notify("the command has ended; keeping %s while it has programs running%s; "+
-						"if it starts a daemon, use --leave-running", l.path, names)
+						"to release it without waiting for them, use --leave-running", l.path, names)
 				})
 			}
 		case s := <-j.Events():

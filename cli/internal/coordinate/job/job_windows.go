@@ -87,6 +87,9 @@ func (j *Job) Signal(s syscall.Signal) {
 // Terminate sends TERM to the job.
 func (j *Job) Terminate() { j.Signal(syscall.SIGTERM) }
 
+// Working is Running, because a Windows process cannot detach as a daemon does.
+func (j *Job) Working() bool { return j.Running() }
+
 // Programs returns the name and the PID of each process of the job. Only Linux tells them.
 func (j *Job) Programs() []string { return nil }
 

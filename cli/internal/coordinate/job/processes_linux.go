@@ -32,13 +32,10 @@ func hasOwnProc() bool {
 	return err == nil && self.PID == os.Getpid()
 }
 
-// Programs returns the name and the PID of each process of the job, as far as the system tells them.
+// Programs returns the name and the PID of each process that is Working, as far as the system tells them.
 func (j *Job) Programs() (names []string) {
-	pids, _ := j.processes(true)
-	for _, pid := range pids {
-		if stat, err := statOf(pid); err == nil {
-			names = append(names, fmt.Sprintf("%s with PID %d", stat.Comm, pid))
-		}
+	for _, stat := range j.attached() {
+		names = append(names, fmt.Sprintf("%s with PID %d", stat.Comm, stat.PID))
 	}
 	return names
 }
@@ -64,7 +61,7 @@ func (j *Job) processes(withDaemons bool) (pids []int, listed bool) {
 		if err != nil || process.HasEnded(&stat) || p.PID == os.Getpid() {
 			continue
 		}
-		if withDaemons && j.o.WithDaemons || stat.Session == j.session || stat.Session == j.command.Pid {
+		if withDaemons && j.o.WithDaemons || j.isInSession(&stat) {
 			started[p.PID] = stat.Starttime
 		}
 		if j.includes(p, &stat) {

@@ -6,6 +6,9 @@ import "os"
 
 func (j *Job) processes(bool) (pids []int, listed bool) { return nil, false }
 
+// Working is Running, because only on Linux can a process that has detached be part of the job.
+func (j *Job) Working() bool { return j.Running() }
+
 // Programs returns the name and the PID of each process of the job. Only Linux tells them.
 func (j *Job) Programs() []string { return nil }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"slices"
 
 	"github.com/spf13/pflag"
 
@@ -23,12 +25,13 @@ once and in order. If data is overwritten before it can be read, only the fact t
 is printed. After a lost connection, the server sends the changes that were missed. If it cannot,
 as with ZooKeeper, only each znode's last change is printed, with the number of those before it.
 A znode that you may not read is named on standard error, and counts as neither empty nor deleted.
+'watch -r /' leaves out the servers' own znodes in /zookeeper.
 
 COMMAND gets the new data on standard input, and $ZABKEEPER_CHANGE (created, changed or
 deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment. If the data changes again
 before it is read, it gets the newer data and version, and several changes can share one run.
 If the znode has been deleted by then, it runs only for the deletion, which has no input.
-ZABKEEPER_SERVERS names the watched cluster, so that zabkeeper's commands use it too.
+Unless you have set ZABKEEPER_SERVERS, it names the watched cluster for zabkeeper's commands.
 Put -- before COMMAND, so that it keeps its flags.`,
 		flagRules: []flagcheck.Rule{flagcheck.RunsProgram()},
 		flags: func(f *pflag.FlagSet) {
@@ -57,6 +60,7 @@ type change struct {
 // nodeState is the state of a node as the watcher has last reported it.
 type nodeState struct {
 	czxid, mzxid int64
+	mtime        int64 // tells equal zxids of two histories apart; 0 if the data was overwritten before it was read
 	version      int32
 	readMzxid    int64 // the mzxid of the newest data that was passed on with a change; it can be ahead of mzxid
 	listed       bool  // w.resync found this state, so events about it may still arrive
@@ -85,11 +89,14 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 		quiet:     !in.bool("initial"),
 	}
 	if command := in.args[1:]; len(command) > 0 {
-		variables, err := sh.flags.JobVariables(sh.cluster)
+		job, err := newWatchJob(sh, command)
 		if err != nil {
 			return result{}, err
 		}
-		w.report = func(c change) error { return sh.runCommandFor(ctx, command, variables, c) }
+		if os.Getpid() == 1 {
+			defer job.reaper.Start()()
+		}
+		w.report = func(c change) error { return job.runFor(ctx, c) }
 	}
 	logins := sh.logins
 	err := w.session(ctx)
@@ -198,6 +205,7 @@ func withWaiting(first client.Event, events <-chan client.Event) []client.Event 
 
 // showEvents shows changes in their order, but reads their nodes in parallel.
 func (w *watcher) showEvents(ctx context.Context, batch []client.Event) error {
+	batch = slices.DeleteFunc(batch, func(e client.Event) bool { return w.leavesOut(e.Path) })
 	values := readsFor(w.sh, batch)
 	for _, e := range batch {
 		if err := w.event(ctx, e, values); err != nil {
@@ -265,7 +273,7 @@ func (w *watcher) showWrite(e client.Event, now value, values *readAhead) error 
 	if !known && now.stat.Czxid <= e.Zxid {
 		state.czxid = now.stat.Czxid
 	}
-	state.mzxid, state.version = e.Zxid, state.version+1
+	state.mzxid, state.mtime, state.version = e.Zxid, 0, state.version+1
 	c := change{Change: "changed", Path: e.Path, Zxid: zxidText(e.Zxid)}
 	if created {
 		state = nodeState{czxid: e.Zxid, mzxid: e.Zxid}
@@ -279,7 +287,7 @@ func (w *watcher) showWrite(e client.Event, now value, values *readAhead) error 
 		alreadyPassedOn := e.Zxid <= state.readMzxid
 		c.covered = !created && (alreadyPassedOn || values.changesAgain(e.Path))
 	} else {
-		state.version = now.stat.Version
+		state.version, state.mtime = now.stat.Version, now.stat.Mtime
 		c.Version, c.Data = &now.stat.Version, dataValue(now.data)
 	}
 	if !gone && !c.covered {
@@ -287,6 +295,11 @@ func (w *watcher) showWrite(e client.Event, now value, values *readAhead) error 
 	}
 	w.nodes[e.Path] = state
 	return w.show(c)
+}
+
+// leavesOut reports whether a node is the servers' own, in a watch of the whole tree. Those change at every election.
+func (w *watcher) leavesOut(path string) bool {
+	return w.path == "/" && w.sh.cluster.Chroot == "" && zpath.Within(path, systemPath)
 }
 
 // isHidden reports whether a node is one that the client could not read, or is below one. Such a

@@ -4,7 +4,9 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -42,7 +44,7 @@ func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
 		var out strings.Builder
 		sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: io.Discard}})
 		w := &watcher{sh: sh, nodes: map[string]nodeState{}, denied: map[string]bool{}}
-		w.report = func(c change) error { return sh.runCommandFor(t.Context(), command, nil, c) }
+		w.report = func(c change) error { return (&watchJob{sh: sh, command: command}).runFor(t.Context(), c) }
 		values := &readAhead{planned: []string{"/a", "/a"}, values: map[string]value{"/a": test.now}}
 		for i, kind := range []client.EventType{client.EventCreated, client.EventDataChanged, client.EventDeleted} {
 			require.NoError(t, w.event(t.Context(), client.Event{Type: kind, Path: "/a", Zxid: int64(5 + i)}, values), name)
@@ -60,7 +62,7 @@ func TestCommandRunsOnceForABurst(t *testing.T) {
 	reported := 0
 	w.report = func(c change) error {
 		reported++
-		return sh.runCommandFor(t.Context(), []string{"sh", "-c", "echo $ZABKEEPER_VERSION"}, nil, c)
+		return (&watchJob{sh: sh, command: []string{"sh", "-c", "echo $ZABKEEPER_VERSION"}}).runFor(t.Context(), c)
 	}
 	// changes reports a batch with the changes from first to last, for which the watcher has read the given version.
 	changes := func(first, last int64, version int32) {
@@ -135,7 +137,7 @@ func TestWatchKeepsItsLogins(t *testing.T) {
 func TestWatchPassesItsClusterOn(t *testing.T) {
 	needShell(t)
 	address := embedded.Start(t)
-	t.Setenv("ZABKEEPER_SERVERS", "default.invalid:2181")
+	t.Setenv("ZABKEEPER_SERVERS", "")
 	for name, test := range map[string]struct{ flag, argument string }{
 		"--server":            {flag: address + "/zookeeper"},
 		"the argument of cli": {argument: address + "/zookeeper"},
@@ -164,5 +166,23 @@ func TestWatchPassesItsClusterOn(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, address+"/zookeeper\n", servers)
 		})
+	}
+}
+
+func TestWatchRunsAScriptWithoutInterpreter(t *testing.T) {
+	needShell(t)
+	script := filepath.Join(t.TempDir(), "reload")
+	require.NoError(t, os.WriteFile(script, []byte(`echo "$1 $(cat)"`), 0o700))
+	var out strings.Builder
+	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: io.Discard}})
+	job := &watchJob{sh: sh, command: []string{script, "new"}}
+	require.NoError(t, job.runFor(t.Context(), change{Change: "changed", Path: "/a", read: &value{data: []byte("data")}}))
+	assert.Equal(t, "new data\n", out.String())
+}
+
+func TestWatchRefusesAMisspeltCommandAtOnce(t *testing.T) {
+	for _, name := range []string{"no-such-program", "./no-such-script"} {
+		_, err := newWatchJob(nil, []string{name})
+		require.ErrorContains(t, err, "cannot run "+name)
 	}
 }

@@ -1,13 +1,7 @@
 package shell
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
-	"os/exec"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -49,54 +43,4 @@ func dataSuffix(data []byte) string {
 		return " " + lines
 	}
 	return ""
-}
-
-// runCommandFor runs a command for a change. If the command fails, it prints the failure, and the watch goes on. Only a
-// command that cannot be found ends the watch. The variables are added to the command's environment.
-func (sh *shell) runCommandFor(ctx context.Context, command, variables []string, c change) error {
-	// The znode has been deleted since. Empty input would be mistaken for its data, and the deletion is reported next.
-	if c.Overwritten && c.read == nil {
-		return nil
-	}
-	// If a slow command ran for each change of a burst, it would fall ever further behind.
-	if c.covered {
-		return nil
-	}
-	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
-	cmd.Stdout, cmd.Stderr = console.Direct(sh.Stdout), sh.Stderr
-	cmd.Env = slices.Concat(os.Environ(), variables, []string{"ZABKEEPER_CHANGE=" + c.Change, "ZABKEEPER_PATH=" + c.Path})
-	if c.read != nil {
-		input, discard, err := inputFile(c.read.data)
-		if err != nil {
-			return fmt.Errorf("cannot pass the data of %s to %s: %w", c.Path, command[0], err)
-		}
-		defer discard()
-		cmd.Stdin = input
-		cmd.Env = append(cmd.Env, fmt.Sprintf("ZABKEEPER_VERSION=%d", c.read.stat.Version))
-	}
-	err := cmd.Run()
-	if errors.Is(err, exec.ErrNotFound) {
-		return err
-	}
-	if err != nil && ctx.Err() == nil {
-		_, _ = fmt.Fprintf(sh.Stderr, "%s failed after %s was %s: %v\n", command[0], c.Path, c.Change, err)
-	}
-	return nil
-}
-
-// inputFile returns a file that has the data, for a command's standard input. A pipe would end early if this process
-// were stopped, and the command would take the first part for the whole.
-func inputFile(data []byte) (_ *os.File, discard func(), _ error) {
-	f, discard, err := namelessFile()
-	if err != nil {
-		return nil, nil, err
-	}
-	if _, err = f.Write(data); err == nil {
-		_, err = f.Seek(0, io.SeekStart)
-	}
-	if err != nil {
-		discard()
-		return nil, nil, err
-	}
-	return f, discard, nil
 }

@@ -30,7 +30,8 @@ func (w *watcher) resync(ctx context.Context) error {
 		exist[n.Path] = true
 		previous, known := w.nodes[n.Path]
 		// Test for equality, not for order, because a restore can give a node lower zxids than it had.
-		unchanged := known && previous.mzxid == n.Stat.Mzxid && previous.czxid == n.Stat.Czxid
+		// A server that was reset gives out the same zxids again, so the time must agree too.
+		unchanged := known && previous.mzxid == n.Stat.Mzxid && previous.czxid == n.Stat.Czxid && previous.mtime == n.Stat.Mtime
 		if !unchanged && !n.Denied {
 			changed = append(changed, n)
 		}
@@ -64,14 +65,18 @@ func (w *watcher) list(ctx context.Context) (found []*remote.Node, _ error) {
 	clear(w.denied)
 	w.sh.unreadable = wording.Paths{}
 	visit := func(n *remote.Node) error {
+		if w.leavesOut(n.Path) {
+			return nil
+		}
 		found = append(found, n)
 		if n.Denied {
 			w.denied[n.Path] = true
+			w.sh.skipUnreadable(n.Path)
 		}
 		return nil
 	}
 	walk := func(root string) error {
-		if err := w.sh.walk(ctx, root, scopeOf(w.recursive), visit); !errors.Is(err, client.ErrNoNode) {
+		if err := remote.Walk(ctx, w.sh.client, root, scopeOf(w.recursive), visit); !errors.Is(err, client.ErrNoNode) {
 			return err
 		}
 		return nil
@@ -119,6 +124,7 @@ func (w *watcher) compare(n *remote.Node, now value) error {
 	w.nodes[n.Path] = nodeState{
 		czxid:   now.stat.Czxid,
 		mzxid:   now.stat.Mzxid,
+		mtime:   now.stat.Mtime,
 		version: now.stat.Version,
 		listed:  true,
 	}

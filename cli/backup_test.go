@@ -15,7 +15,9 @@ import (
 func TestBackupArguments(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.MkdirAll("data/snap", 0o700))
+	require.NoError(t, os.WriteFile("data/empty", nil, 0o600))
 	for line, want := range map[string]string{
+		"create data/empty":                        "empty is a file; name a folder",
 		"create":                                   "name a folder",
 		"create 10.0.0.1:2181":                     "10.0.0.1:2181 is a server; name a folder first",
 		"create localhost":                         "localhost is a server; name a folder first",

@@ -158,7 +158,7 @@ func TestElectRejoinsTheElection(t *testing.T) {
 
 func TestTheJobGetsTheClusterAndNoPassword(t *testing.T) {
 	_, addr := newServer(t)
-	t.Setenv("ZABKEEPER_SERVERS", "other:2181")
+	t.Setenv("ZABKEEPER_SERVERS", "")
 	t.Setenv("ZABKEEPER_AUTH", "digest:bob:own")
 	for _, verb := range []string{"lock", "elect"} {
 		status, stdout, stderr := run("", verb, "--server", addr+"/app", "--auth", "digest:anna:hidden-word", "/l", "env")

@@ -108,3 +108,17 @@ func TestTextFromServersIsEscaped(t *testing.T) {
 		}
 	}
 }
+
+func TestLocalNamesTheServerThatItChose(t *testing.T) {
+	s, addr := newServer(t)
+	s.Word("srvr", "Mode: follower\n")
+	t.Setenv("ZABKEEPER_SERVERS", "192.0.2.1:2181,"+addr)
+	status, stdout, stderr := run("", "status", "--local")
+	require.Zero(t, status, stderr)
+	require.Equal(t, "Mode: follower\nServer: "+addr+"\n", stdout)
+
+	s.Refuse(true)
+	status, _, stderr = run("", "status", "--local")
+	require.Equal(t, 1, status)
+	require.Contains(t, stderr, "this machine's server at "+addr)
+}

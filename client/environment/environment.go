@@ -32,10 +32,14 @@ import (
 // If the files that these variables name have changed, the Dialer reads them again for the next connection. If it
 // cannot use them, it keeps the earlier certificates, and warns through slog's default logger.
 //
-// In the job of 'zabkeeper lock' or 'elect', the options have that command's servers and certificates.
+// In the job of 'zabkeeper lock' or 'elect', the options have that command's servers and certificates. If the user has
+// set ZABKEEPER_SERVERS to other servers or another chroot outside the job, Options fails and names both.
 //
 // Every error names its variable and wraps client.ErrOptions. None contains a password.
 func Options() (client.Options, error) {
+	if err := envvars.JobConflict(); err != nil {
+		return client.Options{}, fmt.Errorf("%w: %w", client.ErrOptions, err)
+	}
 	v := envvars.Read()
 	var o client.Options
 	var err error

@@ -1,7 +1,10 @@
 package backups
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -42,6 +45,10 @@ func argumentsCheck(want ...argument) cobra.PositionalArgs {
 				return fmt.Errorf("an argument is empty; name %s", kind)
 			case kind == serversArgument && !cluster.NamesServer(given) && namesFolder(given):
 				return fmt.Errorf("%s is a folder, not a server: %s", given, c.UseLine())
+			case kind == folderArgument && isFile(given):
+				return fmt.Errorf("%s is a file; name a folder for backups: %s", given, c.UseLine())
+			case kind == folderArgument && isClosed(given):
+				return fmt.Errorf("this user may not open %s; name another folder for backups, or change its permissions", given)
 			case kind == folderArgument && backup.IsState(given):
 				return fmt.Errorf("%s is a backup or the data directory of a server; name a folder for backups: %s", given, c.UseLine())
 			case kind != serversArgument && cluster.NamesServer(given):
@@ -53,6 +60,17 @@ func argumentsCheck(want ...argument) cobra.PositionalArgs {
 		}
 		return nil
 	}
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir()
+}
+
+// isClosed reports whether the user may not look into a folder. backup.IsState takes such a folder for one in use.
+func isClosed(path string) bool {
+	_, err := os.Stat(path + "/.")
+	return errors.Is(err, fs.ErrPermission) && !strings.HasPrefix(path, "s3://")
 }
 
 func namesFolder(arg string) bool { return cluster.IsPath(arg) || backup.IsName(filepath.Base(arg)) }

@@ -61,6 +61,9 @@ other machine can follow it. For a server that does not run, name its data direc
 			if m.job.Every < 0 || m.job.Keep < 0 {
 				return errors.New("--every and --keep cannot be negative")
 			}
+			if m.dataDir != "" {
+				return console.Failed(m.run(ctx, args[0], backup.Cluster{}))
+			}
 			source, err := cluster.WholeCluster(env, args[1:])
 			if err != nil {
 				return err
@@ -70,7 +73,7 @@ other machine can follow it. For a server that does not run, name its data direc
 				if err := m.follow.UseKeysOf(zooCfg, settings); err != nil {
 					return console.Failed(err)
 				}
-			} else if m.follow.TLS == "" && source.Table() != nil { // the source is this machine's server
+			} else if m.follow.TLS == "" && source.HasInstalledServer(ctx) {
 				// An error can be ignored here: if the keys are needed, the follower reports that they are missing.
 				_ = m.follow.UseKeysOf("", cluster.InstalledSettings)
 			}
@@ -82,7 +85,7 @@ other machine can follow it. For a server that does not run, name its data direc
 	cluster.AddTLSDirectory(c, &m.follow.TLS, "the directory of 'zabkeeper cert' or cert-manager, if the cluster's servers encrypt")
 	c.Flags().StringVar(&m.follow.TLS, "tls", "", "a directory, like --tls-dir; or the file with the servers' secret")
 	c.Flags().StringVar(&zooCfg, "zoocfg", "", "log in and encrypt like the server with this zoo.cfg")
-	c.Flags().StringVar(&settings, "config", "", "encrypt with the certificates in these TOML settings (default without an address: those of this machine's server)")
+	c.Flags().StringVar(&settings, "config", "", "encrypt with the certificates in these TOML settings (default: those of this machine's server, if it is a member)")
 	c.MarkFlagsMutuallyExclusive("tls", "config")
 	c.MarkFlagsMutuallyExclusive("tls-dir", "config")
 	c.MarkFlagsMutuallyExclusive("zoocfg", "config")

@@ -34,9 +34,9 @@ func (c *Cluster) Connect(ctx context.Context, o client.Options) (*client.Client
 	return c.Dial(ctx, o)
 }
 
-// WholeCluster returns the cluster that args or the flags name. The address must not have a path.
+// WholeCluster returns the cluster that args or the flags name. The user's address must not have a path.
 func WholeCluster(env *Environment, args []string) (*Cluster, error) {
-	c, err := env.Cluster.Find(Address(args))
+	c, err := env.Cluster.FindToOperate(Address(args))
 	if err == nil && c.Chroot != "" {
 		err = fmt.Errorf("%s: remove the path from the address, because this command works on whole clusters", c)
 	}
@@ -69,14 +69,4 @@ func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 		// Other errors are ignored here, because the code that copies the tree retries its requests.
 		return zk, nil
 	}
-}
-
-// AsOperator returns a copy of c that connects to the given servers. If c has no login and some of the servers run on
-// this machine, the copy uses only the local ones, because they accept this user as an operator. With a login, any
-// server will do.
-func AsOperator(ctx context.Context, c *Cluster, servers []string) *Cluster {
-	if local := resolver.OnThisHost(ctx, servers); !c.LogsIn() && len(local) > 0 {
-		servers = local
-	}
-	return c.At(servers)
 }

@@ -52,6 +52,7 @@ type Cluster struct {
 	autodetected        bool // the user named no server, so Find chose the one on this machine
 	closesOnSignal      bool // see Flags
 	table               *config.Table
+	standbys            []string  // see AsOperator
 	warnings            io.Writer // may be nil
 }
 
@@ -103,7 +104,7 @@ func shortName(c *Cluster) string {
 // At returns a copy of c with other addresses and without a chroot.
 func (c *Cluster) At(servers []string) *Cluster {
 	other := *c
-	other.Servers, other.Chroot = servers, ""
+	other.Servers, other.Chroot, other.standbys = servers, "", nil
 	other.name = shortName(&other)
 	return &other
 }
@@ -160,7 +161,7 @@ const FrameVariable = "ZABKEEPER_FRAME_BYTES_MAX"
 // connections; the error is then an UnreachableError. It fills in the servers, chroot, login and dialer of o.
 func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, error) {
 	o.Servers, o.Chroot = c.Servers, c.Chroot
-	o.Dialer = c.sessionDialer(o)
+	o.Dialer = c.withStandbys(c.sessionDialer(o))
 	// The client need not log: Find has already warned about the address, and OnState sees all other events.
 	if o.Logger == nil && c.warnings != nil {
 		o.Logger = slog.New(slog.DiscardHandler)

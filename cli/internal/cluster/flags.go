@@ -75,7 +75,8 @@ of these that you give:
 
 The server on this machine is the one at localhost:2181, or else the one in
 /etc/zabkeeper/server.toml, or else the only one on port 2181. If those settings
-require TLS, commands also take the certificates from them.
+require TLS, commands also take the certificates from them. Commands that need
+admin rights prefer the server on this machine if it belongs to the named cluster.
 
 clusters.toml is in $XDG_CONFIG_HOME/zabkeeper, by default ~/.config/zabkeeper:
 
@@ -174,7 +175,21 @@ func (f *Flags) AddNames(c *cobra.Command) {
 // Find returns the cluster at the given address. If the address is empty or only a path, it returns the cluster that
 // the flags name. Once Find has loaded the certificates of this machine's server, they also apply to the clusters that
 // later calls return.
-func (f *Flags) Find(address string) (*Cluster, error) {
+func (f *Flags) Find(address string) (*Cluster, error) { return f.find(address, request{}) }
+
+// FindToOperate is Find for commands that work on whole clusters. If the servers come from the environment, it drops a
+// chroot that a lock has passed on, and falls back on the certificates of this machine's server if that is one of theirs.
+func (f *Flags) FindToOperate(address string) (*Cluster, error) {
+	return f.find(address, request{toOperate: true})
+}
+
+// request says how a command treats the servers in the environment.
+type request struct {
+	toOperate       bool // see FindToOperate
+	ignoresConflict bool // see envvars.JobConflict
+}
+
+func (f *Flags) find(address string, r request) (*Cluster, error) {
 	p, err := f.namedProfile()
 	if err != nil {
 		return nil, err
@@ -187,7 +202,13 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if strings.HasPrefix(address, "/") {
 		subPath, address = strings.TrimSuffix(address, "/"), ""
 	}
-	given := cmp.Or(address, f.server, p.Servers, envvars.Read().Servers)
+	given := cmp.Or(address, f.server, p.Servers)
+	isInherited := given == ""
+	if isInherited {
+		if given, err = inheritedServers(r); err != nil {
+			return nil, err
+		}
+	}
 	c := &Cluster{argument: argument, autodetected: given == "", warnings: f.warnings, closesOnSignal: f.ClosesOnSignal}
 	defaultTLS := f.Defaults.TLS
 	if given == "" {
@@ -213,7 +234,34 @@ func (f *Flags) Find(address string) (*Cluster, error) {
 	if err := f.secure(c, p, defaultTLS); err != nil {
 		return nil, err
 	}
+	if r.toOperate && isInherited && !c.autodetected && c.Dialer == nil && !f.plain {
+		f.borrowCertificates(c)
+	}
 	return c, nil
+}
+
+// inheritedServers returns the connect string in the environment, or "".
+func inheritedServers(r request) (string, error) {
+	if err := jobConflict(); err != nil && !r.ignoresConflict {
+		return "", err
+	}
+	servers := envvars.Read().Servers
+	if r.toOperate && envvars.ServersArePassedOn() {
+		servers, _, _ = strings.Cut(servers, "/")
+	}
+	return servers, nil
+}
+
+// borrowCertificates encrypts like this machine's server, if that belongs to c and requires TLS.
+func (f *Flags) borrowCertificates(c *Cluster) {
+	own, isInstalled := readOwnServer(InstalledSettings)
+	if !isInstalled || own.tls == nil || !own.isNamedBy(c.Servers) {
+		return
+	}
+	// If this user cannot read the files, the failed connection names the flags for certificates.
+	if f.encrypt(profile{}, own.tls) == nil {
+		c.Dialer = *f.dialer
+	}
 }
 
 // namedProfile returns the profile that --cluster names, or an empty one.

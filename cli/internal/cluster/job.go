@@ -2,12 +2,15 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"path/filepath"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
 	"github.com/zabkeeper/zabkeeper/internal/settings/envvars"
 )
 
-// JobVariables returns the entries of the environment that take the job of lock, elect or watch to c, which
+// JobVariables returns the entries of the environment that tell the job of lock, elect or watch about c, which
 // Find has returned. It returns none if the job finds c anyway, because no flag or argument has chosen it.
 func (f *Flags) JobVariables(c *Cluster) ([]string, error) {
 	if c.argument == "" && f.server == "" && !f.asksForTLS() {
@@ -21,6 +24,11 @@ func (f *Flags) JobVariables(c *Cluster) ([]string, error) {
 	if f.name == "" {
 		job = envvars.JobAt(c.Servers) // this command may be part of a job itself
 	}
+	job.Servers, job.Chroot = c.Servers, c.Chroot
+	job.UsersServers = usersServers()
+	// If the user's variable is empty or malformed, it names no second cluster.
+	servers, chroot, err := parse(job.UsersServers)
+	job.Conflicts = job.UsersServers != "" && err == nil && (chroot != c.Chroot || !job.HasAnyOf(servers))
 	job.TLS = job.TLS || f.tls
 	job.CA, job.Cert, job.Key = cmp.Or(f.ca, job.CA), cmp.Or(f.cert, job.Cert), cmp.Or(f.key, job.Key)
 	for _, file := range []*string{&job.CA, &job.Cert, &job.Key} {
@@ -31,7 +39,25 @@ func (f *Flags) JobVariables(c *Cluster) ([]string, error) {
 			return nil, err
 		}
 	}
-	return job.Variables(c.Servers, c.Chroot), nil
+	return job.Variables(), nil
+}
+
+// usersServers returns $ZABKEEPER_SERVERS, unless an outer lock has set it.
+func usersServers() string {
+	if envvars.ServersArePassedOn() {
+		return ""
+	}
+	return envvars.Read().Servers
+}
+
+// jobConflict refuses a command that names no cluster, in a job that has two.
+func jobConflict() error {
+	conflict, is := errors.AsType[*envvars.ConflictError](envvars.JobConflict())
+	if !is {
+		return nil
+	}
+	return fmt.Errorf("%w, or add one of these to this command:\n  --server %s\n  --server %s",
+		conflict, remedy.Quote(conflict.Variable), remedy.Quote(conflict.Starter))
 }
 
 // jobProfile returns how lock, elect or watch has connected to these servers, if this process is part of its job.

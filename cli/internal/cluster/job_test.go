@@ -31,7 +31,7 @@ func TestAJobFindsTheClusterOfItsLock(t *testing.T) {
 		"tls":   {Flags{server: "a:1,b:1/app", tls: true}, "digest:bob:own"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Setenv("ZABKEEPER_SERVERS", "default:1")
+			t.Setenv("ZABKEEPER_SERVERS", "")
 			t.Setenv("ZABKEEPER_AUTH", "digest:bob:own")
 			c, err := test.lock.Find("")
 			require.NoError(t, err)
@@ -65,4 +65,82 @@ func TestAJobFindsTheClusterOfItsLock(t *testing.T) {
 			}
 		})
 	}
+}
+
+// enterJob gives the test the environment of the job of 'lock --server'.
+func enterJob(t *testing.T, server string) {
+	t.Helper()
+	lock := Flags{server: server}
+	c, err := lock.Find("")
+	require.NoError(t, err)
+	variables, err := lock.JobVariables(c)
+	require.NoError(t, err)
+	for _, variable := range variables {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+}
+
+func TestAJobKeepsTheUsersServers(t *testing.T) {
+	for name, test := range map[string]struct {
+		user   string
+		locks  []string // from the outermost
+		inside string   // what the job sets
+		want   string   // "" for a refusal
+	}{
+		"no variable":                  {"", []string{"a:1/locks"}, "", "a:1/locks"},
+		"a common address":             {"b:1,a:1/shop", []string{"A:1,c:1/shop"}, "", "b:1,a:1/shop"},
+		"the default port":             {"a", []string{"a:2181"}, "", "a:2181"},
+		"the user's chroot":            {"a:1/shop", []string{"a:1"}, "", ""},
+		"the lock's chroot":            {"a:1", []string{"a:1/locks"}, "", ""},
+		"other servers":                {"b:1", []string{"a:1"}, "", ""},
+		"set inside":                   {"b:1", []string{"a:1"}, "c:1/x", "c:1/x"},
+		"set inside to the lock's":     {"b:1", []string{"a:1"}, "a:1", "a:1"},
+		"from an outer lock":           {"", []string{"a:1/x", "b:1"}, "", "b:1"},
+		"the user's through two locks": {"a:1", []string{"a:1", "b:1"}, "", ""},
+		"the inner lock is the user's": {"b:1", []string{"a:1", "b:1"}, "", "b:1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("ZABKEEPER_SERVERS", test.user)
+			for _, server := range test.locks {
+				enterJob(t, server)
+			}
+			if test.user != "" {
+				assert.Equal(t, test.user, os.Getenv("ZABKEEPER_SERVERS"))
+			}
+			if test.inside != "" {
+				t.Setenv("ZABKEEPER_SERVERS", test.inside)
+			}
+			_, err := (&Flags{server: "named:1"}).Find("")
+			require.NoError(t, err)
+
+			c, err := (&Flags{}).Find("")
+			_, programErr := environment.Options()
+			if test.want != "" {
+				require.NoError(t, err)
+				require.NoError(t, programErr)
+				assert.Equal(t, test.want, strings.Join(c.Servers, ",")+c.Chroot)
+				return
+			}
+			_, pathErr := (&Flags{}).Find("/path")
+			_, operatorErr := (&Flags{}).FindToOperate("")
+			for _, err := range []error{err, programErr, pathErr, operatorErr} {
+				require.ErrorContains(t, err, " is "+test.user+",")
+				require.ErrorContains(t, err, " uses "+test.locks[len(test.locks)-1]+";")
+			}
+		})
+	}
+}
+
+func TestWholeClusterDropsOnlyTheChrootOfALock(t *testing.T) {
+	env := &Environment{Cluster: &Flags{}}
+	t.Setenv("ZABKEEPER_SERVERS", "")
+	enterJob(t, "a:1/locks")
+	c, err := WholeCluster(env, nil)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"a:1"}, c.Servers)
+
+	t.Setenv("ZABKEEPER_SERVERS", "a:1/shop")
+	_, err = WholeCluster(env, nil)
+	require.ErrorContains(t, err, "remove the path")
 }

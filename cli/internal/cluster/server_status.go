@@ -80,10 +80,9 @@ const probeTimeout = 5 * time.Second
 // that it is not serving. If the address is a wildcard such as 0.0.0.0, Probe connects to localhost.
 func (c *Cluster) Probe(ctx context.Context, out io.Writer) error {
 	address := c.Servers[0]
-	if host, port, err := net.SplitHostPort(address); err == nil {
-		if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-			address = net.JoinHostPort("localhost", port)
-		}
+	if isWildcard(address) {
+		_, port, _ := net.SplitHostPort(address) // isWildcard has split it
+		address = net.JoinHostPort("localhost", port)
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -124,6 +124,13 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 		reasons[got.server] = wording.PrintableLine(reason)
 		causes[got.server] = got.err
 	}
+	if refusing != "" { // this machine's server may be a member that the user has not listed
+		for _, unlisted := range without(c.localServers(ctx), c.Servers) {
+			if _, err := c.askTop(ctx, unlisted, check, remote.AskTime); err == nil {
+				return unlisted, nil
+			}
+		}
+	}
 	unreachable := c.unreachable(reasons, causes)
 	switch {
 	case unsupported && r.Op == top.OpTrace: // the one server that accepts this user may be too old

@@ -39,7 +39,7 @@ super user.`,
 			if valid < time.Second {
 				return errors.New("--valid: at least 1s")
 			}
-			c, err := env.Cluster.Find("")
+			c, err := env.Cluster.FindToOperate("")
 			if err != nil {
 				return err
 			}

@@ -111,7 +111,7 @@ If the new server has the address of the lost one, you can name it by its number
 }
 
 func (f *memberFlags) findCluster(c *cobra.Command, env *cluster.Environment) error {
-	target, err := env.Cluster.Find("")
+	target, err := env.Cluster.FindToOperate("")
 	if err != nil {
 		return err
 	}

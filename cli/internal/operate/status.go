@@ -43,8 +43,9 @@ every change: which server looks for a leader, follows or leads, in which epoch,
 and why; and which one has a problem. With -o json or yaml, it prints the whole
 state after every change.
 
---local asks only one server whether it serves clients. That is a health check for
-containers, which needs no shell. It warns of lag and of a stuck disk.
+--local asks only one server whether it serves clients: the one address that you give,
+or else the listed server that is on this machine. If none or several are, it refuses.
+This health check needs no shell. It warns of lag and of a stuck disk.
 
 --may-stop asks the leader whether writes would go on without one server. The leader
 writes a test record, and counts the voters that store it, with their weights and groups.
@@ -63,13 +64,13 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			if err := checkStopFlag(mayStop); err != nil {
 				return err
 			}
+			ctx := cmd.Context()
+			if local {
+				return showLocal(ctx, env, args, timeout)
+			}
 			named, target, err := statusServers(env, args, nodes)
 			if err != nil {
 				return err
-			}
-			ctx := cmd.Context()
-			if local {
-				return checkLocal(ctx, env, target.At([]string{named[0].Address}), timeout)
 			}
 			source := newStatusSource(env, target, nodes, timeout)
 			ask := source.servers
@@ -235,6 +236,23 @@ func statusDocument(servers []diagnosis.Server, verdict diagnosis.Verdict) map[s
 // lagWarningMs is the smallest lag, in milliseconds, that --local warns about.
 const lagWarningMs = 1000
 
+// showLocal checks one server, and names it if it was chosen from a list.
+func showLocal(ctx context.Context, env *cluster.Environment, args []string, timeout time.Duration) error {
+	c, chosen, err := env.Cluster.FindLocal(ctx, args)
+	if err != nil {
+		return err
+	}
+	err = checkLocal(ctx, env, c, timeout)
+	switch {
+	case !chosen:
+		return err
+	case err != nil:
+		return console.Exit(console.StatusFailed, fmt.Errorf("this machine's server at %s: %w", c, err))
+	}
+	_, err = fmt.Fprintf(env.Stdout, "Server: %s\n", c)
+	return err
+}
+
 // checkLocal returns an error unless the single server in c is ready, in the sense of /readyz.
 func checkLocal(ctx context.Context, env *cluster.Environment, c *cluster.Cluster, timeout time.Duration) error {
 	if err := c.Probe(ctx, env.Stdout); err != nil {
@@ -281,7 +299,7 @@ func statusServers(env *cluster.Environment, args []string, nodes string) (serve
 		args = []string{""}
 	}
 	for _, arg := range args {
-		c, err = env.Cluster.Find(arg)
+		c, err = env.Cluster.FindToOperate(arg)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
-// runElect requests an election through this session's server, or else through the first server that replies. It then
-// waits until a server leads.
+// runElect requests an election through this machine's server, this session's server, or else the first server that
+// replies. It then waits until a server leads.
 func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 	server, err := sh.electionServer(ctx)
 	if err != nil {
@@ -38,6 +38,7 @@ func (sh *shell) electionServer(ctx context.Context) (*remote.Self, error) {
 			servers = []string{s}
 		}
 	}
+	servers = sh.cluster.LocalFirst(ctx, servers)
 	for {
 		var problems []error
 		mayBeStarting := true

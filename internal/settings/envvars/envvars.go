@@ -7,6 +7,8 @@ import (
 	"strings"
 )
 
+const serversVariable = "ZABKEEPER_SERVERS"
+
 // Values has the variables. One that is not set is empty.
 type Values struct {
 	Servers      string
@@ -21,7 +23,7 @@ type Values struct {
 // Read reads the environment.
 func Read() Values {
 	return Values{
-		Servers:      get("ZABKEEPER_SERVERS"),
+		Servers:      get(serversVariable),
 		Auth:         get("ZABKEEPER_AUTH"),
 		CA:           get("ZABKEEPER_CA"),
 		CAPassword:   get("ZABKEEPER_CA_PASSWORD"),

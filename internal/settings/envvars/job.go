@@ -1,7 +1,9 @@
 package envvars
 
 import (
+	"fmt"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -13,36 +15,99 @@ const jobVariable = "ZABKEEPER_JOB_CLUSTER"
 // password. It is not passed as $ZABKEEPER_CA and the like, because those would also apply to
 // another cluster that the job names.
 type Job struct {
+	Servers []string
+	Chroot  string
+	// UsersServers is the $ZABKEEPER_SERVERS that the user had set, and that the job keeps. If it is empty, the job has
+	// got Servers and Chroot in that variable.
+	UsersServers string
+	// Conflicts is set if UsersServers has another chroot, or none of the Servers.
+	Conflicts bool
+
 	Name          string // of an entry in clusters.toml
 	TLS           bool
 	CA, Cert, Key string
 }
 
-// Variables returns the entries of the environment that take a job to these servers.
-func (j Job) Variables(servers []string, chroot string) []string {
-	addresses := strings.Join(servers, ",")
-	fields := url.Values{
-		"servers": {addresses},
-		"name":    {j.Name},
-		"tls":     {strconv.FormatBool(j.TLS)},
-		"ca":      {j.CA},
-		"cert":    {j.Cert},
-		"key":     {j.Key},
-	}
-	return []string{"ZABKEEPER_SERVERS=" + addresses + chroot, jobVariable + "=" + fields.Encode()}
+func (j Job) address() string { return strings.Join(j.Servers, ",") + j.Chroot }
+
+// HasAnyOf reports whether one of the addresses is among the job's servers.
+func (j Job) HasAnyOf(servers []string) bool {
+	return slices.ContainsFunc(servers, func(a string) bool {
+		return slices.ContainsFunc(j.Servers, func(b string) bool { return strings.EqualFold(a, b) })
+	})
 }
 
-// JobAt returns the Job of this process if it is about these servers, and otherwise the zero value.
-func JobAt(servers []string) Job {
+// Variables returns the entries that the job's environment needs.
+func (j Job) Variables() []string {
+	fields := url.Values{
+		"servers":   {strings.Join(j.Servers, ",")},
+		"chroot":    {j.Chroot},
+		"user":      {j.UsersServers},
+		"conflicts": {strconv.FormatBool(j.Conflicts)},
+		"name":      {j.Name},
+		"tls":       {strconv.FormatBool(j.TLS)},
+		"ca":        {j.CA},
+		"cert":      {j.Cert},
+		"key":       {j.Key},
+	}
+	variables := []string{jobVariable + "=" + fields.Encode()}
+	if j.UsersServers == "" {
+		variables = append(variables, serversVariable+"="+j.address())
+	}
+	return variables
+}
+
+// currentJob returns the Job of this process, or the zero value.
+func currentJob() Job {
 	fields, err := url.ParseQuery(get(jobVariable))
-	if err != nil || fields.Get("servers") != strings.Join(servers, ",") {
+	if err != nil || fields.Get("servers") == "" {
 		return Job{}
 	}
 	return Job{
-		Name: fields.Get("name"),
-		TLS:  fields.Get("tls") == "true",
-		CA:   fields.Get("ca"),
-		Cert: fields.Get("cert"),
-		Key:  fields.Get("key"),
+		Servers:      strings.Split(fields.Get("servers"), ","),
+		Chroot:       fields.Get("chroot"),
+		UsersServers: fields.Get("user"),
+		Conflicts:    fields.Get("conflicts") == "true",
+		Name:         fields.Get("name"),
+		TLS:          fields.Get("tls") == "true",
+		CA:           fields.Get("ca"),
+		Cert:         fields.Get("cert"),
+		Key:          fields.Get("key"),
 	}
+}
+
+// JobAt returns the Job of this process if it has one of these servers, and otherwise the zero value.
+func JobAt(servers []string) Job {
+	if job := currentJob(); job.HasAnyOf(servers) {
+		return job
+	}
+	return Job{}
+}
+
+// ServersArePassedOn reports whether $ZABKEEPER_SERVERS comes from lock, elect or watch, and not from the user.
+func ServersArePassedOn() bool {
+	job := currentJob()
+	return job.Servers != nil && job.UsersServers == "" && get(serversVariable) == job.address()
+}
+
+// JobConflict returns an error if this process is part of a job for which two clusters were named, and the job has not
+// chosen one by changing $ZABKEEPER_SERVERS.
+func JobConflict() error {
+	job := currentJob()
+	if !job.Conflicts || get(serversVariable) != job.UsersServers {
+		return nil
+	}
+	return &ConflictError{Variable: job.UsersServers, Starter: job.address()}
+}
+
+// ConflictError has the two connect strings between which a job must choose.
+type ConflictError struct {
+	Variable string
+	Starter  string // of the lock, elect or watch that has started the job
+}
+
+// Error names both clusters.
+func (e *ConflictError) Error() string {
+	return fmt.Sprintf("this job has two clusters: $%s is %s, but the lock, elect or watch that runs it uses %s; "+
+		"to choose the first for the whole job, unset $%s there", serversVariable, e.Variable, e.Starter, jobVariable)
 }

@@ -14,32 +14,32 @@ import (
 
 // Subtree makes one subtree of a cluster what it is in the state, while the cluster serves. It calls 'changed' for each
 // znode that it creates, sets, deletes or has to keep. It returns how often it took each action, also with an error, or
-// nil if it has not begun.
+// nil if it has not begun. A dry run also returns an outlook.
 func (r *Restore) Subtree(ctx context.Context, state Loaded, to Target, root string,
-	changed func(action subtree.Action, path string)) (map[subtree.Action]int, error) {
+	changed func(action subtree.Action, path string)) (count map[subtree.Action]int, outlook subtree.Outlook, _ error) {
 	if state.Tree.Format3() { // otherwise the members need not be asked
 		r.noteFormat(state, to.askMembers(ctx))
 	}
 	saved, err := subtree.Save(state.Tree.MirrorNodes, root)
 	if err != nil {
-		return nil, fmt.Errorf("nothing to restore as of %s: %w; choose another time with --at, or another --path", FormatTime(state.At), err)
+		return nil, outlook, fmt.Errorf("nothing to restore as of %s: %w; choose another time with --at, or another --path", FormatTime(state.At), err)
 	}
 	zk, err := to.Dial(ctx)
 	if err != nil {
-		return nil, err
+		return nil, outlook, err
 	}
 	defer remote.Close(zk)
 	if err := zk.AddAuth(ctx, wire.SchemeOperator, nil); errors.Is(err, client.ErrAuthFailed) {
-		return nil, fmt.Errorf("--path needs a zabkeeper cluster: %w", err)
+		return nil, outlook, fmt.Errorf("--path needs a zabkeeper cluster: %w", err)
 	} else if err != nil {
-		return nil, err
+		return nil, outlook, err
 	}
 	if err := r.checkNotPresent(ctx, state, to, zk.Server()); err != nil {
-		return nil, err
+		return nil, outlook, err
 	}
 	r.noteNames(ctx, to, zk.Server())
-	count := map[subtree.Action]int{}
-	err = saved.Restore(ctx, zk, r.DryRun, func(action subtree.Action, path string) {
+	count = map[subtree.Action]int{}
+	onAction := func(action subtree.Action, path string) {
 		count[action]++
 		switch {
 		case action == subtree.CounterLow:
@@ -54,13 +54,17 @@ func (r *Restore) Subtree(ctx context.Context, state Loaded, to Target, root str
 		default:
 			changed(action, path)
 		}
-	})
-	if err != nil && !r.DryRun {
+	}
+	if r.DryRun {
+		outlook, err = saved.Rehearse(ctx, zk, onAction)
+		return count, outlook, err
+	}
+	if err = saved.Restore(ctx, zk, false, onAction); err != nil {
 		advice := "run this again to do the rest"
 		if errors.Is(err, client.ErrQuotaExceeded) {
 			advice = "delete znodes, or raise the quota or tree_bytes_max, and " + advice
 		}
 		err = fmt.Errorf("%s is not fully restored: %w; %s", root, err, advice)
 	}
-	return count, err
+	return count, outlook, err
 }

@@ -77,7 +77,11 @@ func settingsOf(host, port string) string {
 	return fmt.Sprintf("{\"path\":\"/\"}\n{\"path\":\"/host\",\"text\":%q}\n{\"path\":\"/port\",\"text\":%q}\n", host, port)
 }
 
-func enclosed(lines string) string { return subtree.FirstLine + "\n" + lines + subtree.LastLine + "\n" }
+func enclosed(lines string) string { return exportOf("/", lines) }
+
+func exportOf(origin, lines string) string {
+	return subtree.FirstLineOf(origin) + "\n" + lines + subtree.LastLine + "\n"
+}
 
 // tooMuchForOneTransaction returns 12 lines.
 func tooMuchForOneTransaction() (lines string) {
@@ -253,7 +257,7 @@ func TestPrune(t *testing.T) {
 	require.NoError(t, err)
 	require.ElementsMatch(t, strings.Fields("/db /db/host /db/port /db/implied /db/implied/a /db/locks /db/locks/busy /db/locks/busy/holder"), left)
 
-	s.want(0, "create /db/extra\ncreate /db/secret x digest:bob:hash=:cdrwa\n", "cli")
+	s.want(0, "create /db/extra\ncreate /db/secret x digest:bob:ikIaKsbtGweaHnb/jKn7OHqbunM=:cdrwa\n", "cli")
 	s.refuses("permission denied for 1 node (/secret)", "", "--prune", file, "/db")
 }
 
@@ -278,7 +282,7 @@ func TestCountersAreCopiedOrRefused(t *testing.T) {
 	s := newSite(t, embedded.Start(t))
 	s.want(0, "create /app\ncreate /app/plain\ncreate /app/plain/a\ncreate /app/ids\n"+strings.Repeat("create -s -e /app/ids/n\n", 5), "cli")
 	export := s.export("/app")
-	require.Equal(t, enclosed("{\"path\":\"/\"}\n{\"path\":\"/ids\",\"counter\":5}\n{\"path\":\"/plain\"}\n{\"path\":\"/plain/a\"}\n"), export)
+	require.Equal(t, exportOf("/app", "{\"path\":\"/\"}\n{\"path\":\"/ids\",\"counter\":5}\n{\"path\":\"/plain\"}\n{\"path\":\"/plain/a\"}\n"), export)
 
 	s.refuses("--counter-steps 0", export, "--counter-steps", "4", "/copy")
 	s.want(0, "create -p /closed/ids\nsetAcl /closed/ids world:anyone:r\n", "cli")
@@ -293,9 +297,9 @@ func TestCountersAreCopiedOrRefused(t *testing.T) {
 
 	const frozen = `{"path":"/","acl":["world:anyone:r"],"counter":3}` + "\n"
 	s.want(0, frozen, "import", "/frozen")
-	require.Equal(t, enclosed(frozen), s.export("/frozen"))
+	require.Equal(t, exportOf("/frozen", frozen), s.export("/frozen"))
 
-	_, stderr = s.want(0, `{"path":"/"} {"path":"/customer-0900000000"}`, "import", "/guessed")
+	_, stderr = s.want(0, `{"path":"/"} {"path":"/customer-0900000000"}`, "import", "--counter-steps", "1000", "/guessed")
 	require.Regexp(t, `^warning: .*--counter-steps 0\n2 created`, stderr)
 }
 
@@ -330,7 +334,7 @@ func TestWhichLinesInheritAnACL(t *testing.T) {
 
 	const own = `{"path":"/","acl":["auth::cdrwa"]}`
 	asBob("", "diff", "/safe/written/a/b", s.file(own))
-	s.refuses("would lock you out", `{"path":"/","acl":["digest:al:hash=:cdrwa"]} {"path":"/a"}`, "/theirs")
+	s.refuses("would lock you out", `{"path":"/","acl":["digest:al:ikIaKsbtGweaHnb/jKn7OHqbunM=:cdrwa"]} {"path":"/a"}`, "/theirs")
 }
 
 func TestDiffWithAFile(t *testing.T) {
@@ -339,7 +343,7 @@ func TestDiffWithAFile(t *testing.T) {
 	_, err := s.zk.Create(t.Context(), "/db/lock", nil, client.CreateOptions{Mode: client.ModeEphemeral})
 	require.NoError(t, err)
 	file := s.file(settingsOf("db2", "a\nB\u200f\nc") + `{"path":"/new","bytes":"/w=="}`)
-	stdout, stderr := s.want(1, "", "diff", "/db", file)
+	stdout, stderr := s.want(1, "", "diff", "--values", "/db", file)
 	require.Equal(t, `/host: different data, of 3 and 3 bytes
 @@ -1,1 +1,1 @@
 -db1
@@ -378,7 +382,7 @@ func TestDiffOfNamedClustersUsesTheirOwnLogins(t *testing.T) {
 	}
 	require.NoError(t, os.Mkdir(filepath.Join(home, "zabkeeper"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(home, "zabkeeper", "clusters.toml"), []byte(entries), 0o600))
-	status, stdout, stderr := run("", "diff", "staging/app", "production/app")
+	status, stdout, stderr := run("", "diff", "--values", "staging/app", "production/app")
 	require.Equal(t, 1, status, stderr)
 	require.Contains(t, stdout, `-"staging" +"production"`)
 }

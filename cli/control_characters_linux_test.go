@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"os"
@@ -57,6 +58,18 @@ func TestDataCannotControlTheTerminal(t *testing.T) {
 	}
 }
 
+func TestDiffShowsValuesOnATerminal(t *testing.T) {
+	_, addr := newServer(t)
+	run("create /a blue-horse\ncreate /b green-zebra\n", "cli", addr)
+	user, program := openTerminal(t)
+	var errs bytes.Buffer
+	require.Equal(t, 1, Execute([]string{"diff", addr + "/a", addr + "/b"}, strings.NewReader(""), program, &errs), errs.String())
+	_ = user.SetReadDeadline(time.Now().Add(10 * time.Second))
+	line, err := bufio.NewReader(user).ReadString('\n')
+	require.NoError(t, err)
+	require.Contains(t, line, `-"blue-horse" +"green-zebra"`)
+}
+
 // TestNamesStayInTheirLine: a participant of an election must not be able to add a line to the output of 'elect --list',
 // and an ACL must not add one to that of diff.
 func TestNamesStayInTheirLine(t *testing.T) {
@@ -80,7 +93,7 @@ func TestNamesStayInTheirLine(t *testing.T) {
 		t.Errorf("elect --list: %d, %q, %s", status, stdout, stderr)
 	}
 	run("create /el\n", "cli", other)
-	if _, stdout, stderr := run("", "diff", addr, other); !strings.HasSuffix(stdout, "0\n@@ -1,2 +0,0 @@\n-\uFFFD[31mvm:1\n-vm:2\n") ||
+	if _, stdout, stderr := run("", "diff", "--values", addr, other); !strings.HasSuffix(stdout, "0\n@@ -1,2 +0,0 @@\n-\uFFFD[31mvm:1\n-vm:2\n") ||
 		strings.Count(stdout, "\n") != 4 || strings.Contains(stdout, "\x1b") ||
 		!strings.Contains(stdout, "digest:\uFFFD[31mvm\uFFFDvm:hash") {
 		t.Errorf("diff: %q, %s", stdout, stderr)

@@ -53,7 +53,7 @@ deleteall /s/again
 create -p /s/again/y
 create /marked "" auth::cdrwa,auth::r
 create /marked/x
-create /imported "" auth::cdrwa,digest:zabkeeper-temporary:hash:cdra,digest:bob:hash:cdra
+create /imported "" auth::cdrwa,digest:zabkeeper-temporary:ikIaKsbtGweaHnb/jKn7OHqbunM=:cdra,digest:bob:ikIaKsbtGweaHnb/jKn7OHqbunM=:cdra
 create /imported/x
 create /shared "" auth::cdrwa,world:anyone:cr
 create /shared/x

@@ -26,7 +26,7 @@ func TestScriptsTellNoDataFromEmptyData(t *testing.T) {
 func TestImportKeepsTheOrderOfALongUsedQueue(t *testing.T) {
 	longtests.Mark(t)
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
-	_, _, stderr := run(`{"path":"/"} {"path":"/entry-0001050000"}`, "import", "/queue")
+	_, _, stderr := run(`{"path":"/"} {"path":"/entry-0001050000"}`, "import", "--counter-steps", "1050000", "/queue")
 	if _, created, _ := run("", "create", "-s", "/queue/entry-", "new"); !strings.Contains(created, "entry-0001050001") {
 		t.Errorf("got %s after %s", created, stderr)
 	}

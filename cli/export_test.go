@@ -23,7 +23,7 @@ create -c a/c
 create -t 60000 a/t x
 create a/secret x
 create a/host x x509:CN=zk,OU=ops,O=Example:cdrwa
-setAcl a/secret digest:a,b:hash=:r,world:anyone:ra
+setAcl a/secret digest:a,b:ikIaKsbtGweaHnb/jKn7OHqbunM=:r,world:anyone:ra
 create -e a/e gone
 create a/large ` + strings.Repeat("x", 5000) + "\nsleep 0.1\n"
 	if status, _, stderr := run(script, "cli", from); status != 0 {
@@ -42,7 +42,7 @@ create a/large ` + strings.Repeat("x", 5000) + "\nsleep 0.1\n"
 	if status != 0 || stderr != "0 created, 2 changed, 0 different and kept\n" {
 		t.Errorf("import --replace: %d, %s", status, stderr)
 	}
-	if _, again, _ := run("", "export", at+"/copy"); again != text {
+	if _, again, _ := run("", "export", at+"/copy"); again != strings.Replace(text, `"origin":"/a"`, `"origin":"/copy"`, 1) {
 		t.Errorf("the copy is\n%swant\n%s", again, text)
 	}
 	if data, _ := to.Data("/copy/large"); len(data) != 5000 {
@@ -76,7 +76,7 @@ func TestImportIntoAServerThatHangsUp(t *testing.T) {
 }
 
 // TestImportMakesManyNodesAtOnce: import creates many nodes in one transaction, but none if one cannot
-// be created. A node that comes twice ends up with the last data.
+// be created. A node that is in two exports ends up with the last data.
 func TestImportMakesManyNodesAtOnce(t *testing.T) {
 	s, addr := newServer(t)
 	var writes atomic.Int32
@@ -90,8 +90,7 @@ func TestImportMakesManyNodesAtOnce(t *testing.T) {
 	for i := range 1000 {
 		fmt.Fprintf(&input, `{"path":"/n%d","text":"x"}`+"\n", i)
 	}
-	input.WriteString(`{"path":"/n999","text":"last"}`)
-	status, _, stderr := run(input.String(), "import", "--replace", addr)
+	status, _, stderr := run(enclosed(input.String())+enclosed(`{"path":"/n999","text":"last"}`), "import", "--replace", addr)
 	if status != 0 || stderr != "1000 created, 1 changed, 0 different and kept\n" || writes.Load() > 10 {
 		t.Errorf("status %d, %s%d transactions", status, stderr, writes.Load())
 	}

@@ -10,14 +10,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
-func TestSetACLRefusesToLockEveryoneOut(t *testing.T) {
+func TestSetACLRefusesAPassword(t *testing.T) {
 	const hashed = "digest:anna:ikIaKsbtGweaHnb/jKn7OHqbunM="
 	for list, refused := range map[string]bool{
 		"digest:bob:secret:cdrwa":                         true,
 		"digest:bob:secret:cdrwa,world:anyone:cdrw":       true,
 		"digest:bob:secret:cdrwa,digest:eve:secret:cdrwa": true,
-		"digest:bob:secret:cdrwa,world:anyone:a":          false,
-		"digest:bob:secret:r," + hashed + ":cdrwa":        false,
+		"digest:bob:secret:cdrwa,world:anyone:a":          true,
+		"digest:bob:secret:r," + hashed + ":cdrwa":        true,
 		hashed + ":r": false,
 	} {
 		_, address := newServer(t)

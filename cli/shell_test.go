@@ -224,7 +224,7 @@ func TestTimeout(t *testing.T) {
 
 func TestOwnerCannotFakeLinesOfGetACL(t *testing.T) {
 	_, address := newServer(t)
-	status, _, stderr := run("", "cli", address, "create", "/a", "", "world:anyone:r,digest:a\nb:hash:r")
+	status, _, stderr := run("", "cli", address, "create", "/a", "", "world:anyone:r,digest:a\nb:ikIaKsbtGweaHnb/jKn7OHqbunM=:r")
 	require.Zero(t, status, stderr)
 	_, stdout, _ := run("", "cli", address, "getAcl", "/a")
 	require.Equal(t, 4, strings.Count(stdout, "\n"), stdout)

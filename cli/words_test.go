@@ -78,8 +78,6 @@ func TestWords(t *testing.T) {
 		{"ls --values -l /", "", 2, "", "ls /: --values can only be combined with -R\n"},
 		{"set x /app/web", "", 1, "", "set x: node does not exist; did you mean set /app/web x?\n"},
 		{"create zk1:2181 /x", "", 0, "Created /zk1:2181\n", ""}, // as in 0.2.0
-		{"create /locked x digest:bob:pw:r", "", 0, "Created /locked\n", "the list needs the hash of bob's password, so bob has no access now; " +
-			"log in with digest:bob:PASSWORD, and use auth::r\n"},
 		{"create /open x digest:bob:ikIaKsbtGweaHnb/jKn7OHqbunM=:r", "", 0, "Created /open\n", ""},
 		{"word ruok", "", 0, "imok\n", ""},
 		{"elect --list /none", "", 0, "", "/none has no participants\n"},
@@ -125,7 +123,7 @@ func TestQuotedLines(t *testing.T) {
 // TestUnreadableNodesAreNamed: ls -R reports the nodes that it may not read, and lists the others.
 func TestUnreadableNodesAreNamed(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
-	run("create /a\ncreate /a/private x digest:a:b:cdrwa\ncreate /b\n", "cli")
+	run("create /a\ncreate /a/private x digest:a:ikIaKsbtGweaHnb/jKn7OHqbunM=:cdrwa\ncreate /b\n", "cli")
 	status, stdout, stderr := run("", "ls", "-R", "/a")
 	const want = "/a/private: permission denied\nls /a: incomplete: no permission to read 1 node (/a/private), and what is below\n"
 	if status != 1 || stdout != "/a\n/a/private\n" || stderr != want {
@@ -135,7 +133,7 @@ func TestUnreadableNodesAreNamed(t *testing.T) {
 
 func TestStrictGoesOnAfterAPartialListingButNotAfterAPartialCopy(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
-	run("create /a\ncreate /a/private x digest:a:b:cdrwa\ncreate /last reached\n", "cli")
+	run("create /a\ncreate /a/private x digest:a:ikIaKsbtGweaHnb/jKn7OHqbunM=:cdrwa\ncreate /last reached\n", "cli")
 	for line, goesOn := range map[string]bool{
 		"ls -R /a":    true,
 		"tree /a":     true,

@@ -57,3 +57,32 @@ func (c *Client) Kind(ctx context.Context, znode string) (mode CreateMode, ttl t
 	}
 	return 0, 0, &OpError{op, znode, ErrNoNode}
 }
+
+// ListAllWithKinds returns the names that ListAll does. It also returns the modes of the children that are containers or
+// have a TTL, by their names, as far as the client may read them. It returns ErrUnsupported where Kind does.
+func (c *Client) ListAllWithKinds(ctx context.Context, znode string) (names []string, modes map[string]CreateMode, _ error) {
+	fetch := func(o PageOptions) (Page, error) {
+		req := c.newRequest(wire.OpListPage)
+		req.needs = wire.ExtensionsOf(wire.OpListPage)
+		return c.listPage(ctx, znode, o, wire.PageKinds, req)
+	}
+	modes = map[string]CreateMode{}
+	for page, err := range pages(PageOptions{Stats: true}, fetch) {
+		if errors.Is(err, ErrBadArguments) { // the server does not know the flag
+			return nil, nil, &OpError{"list", znode, ErrUnsupported}
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, child := range page.Children {
+			names = append(names, child.Name)
+			switch kind := child.Stat.EphemeralOwner; {
+			case kind == wire.PageKindContainer:
+				modes[child.Name] = ModeContainer
+			case kind > 0:
+				modes[child.Name] = ModeTTL
+			}
+		}
+	}
+	return names, modes, nil
+}

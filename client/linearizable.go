@@ -62,7 +62,7 @@ func (l Linearizable) Children(ctx context.Context, path string) ([]string, Stat
 // ListPage is the linearizable form of Client.ListPage. Unlike that method, it has no fallback for servers that lack
 // the extension.
 func (l Linearizable) ListPage(ctx context.Context, path string, o PageOptions) (Page, error) {
-	return l.c.listPage(ctx, path, o, l.c.newLinearizable(wire.OpListPage))
+	return l.c.listPage(ctx, path, o, 0, l.c.newLinearizable(wire.OpListPage))
 }
 
 // Pages is the linearizable form of Client.Pages, with no fallback either. Each page is linearizable by itself.

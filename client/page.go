@@ -55,7 +55,7 @@ func (c *Client) Pages(ctx context.Context, path string, o PageOptions) iter.Seq
 			if whole == nil {
 				req := c.newRequest(wire.OpListPage)
 				req.needs = wire.ExtensionsOf(wire.OpListPage)
-				if page, err := c.listPage(ctx, path, o, req); !errors.Is(err, ErrUnsupported) {
+				if page, err := c.listPage(ctx, path, o, 0, req); !errors.Is(err, ErrUnsupported) {
 					return page, err
 				}
 				names, stat, err := c.Children2(ctx, path)
@@ -86,7 +86,7 @@ func pages(first PageOptions, fetch func(PageOptions) (Page, error)) iter.Seq2[P
 	}
 }
 
-func (c *Client) listPage(ctx context.Context, path string, o PageOptions, req *request) (Page, error) {
+func (c *Client) listPage(ctx context.Context, path string, o PageOptions, flags int32, req *request) (Page, error) {
 	full, err := c.full("list", path)
 	if err != nil {
 		return Page{}, err
@@ -95,7 +95,7 @@ func (c *Client) listPage(ctx context.Context, path string, o PageOptions, req *
 		return Page{}, &OpError{"list", path, ErrBadArguments}
 	}
 	rec := wire.ListPageRequest{Path: []byte(full), Prefix: []byte(o.Prefix),
-		After: []byte(o.After), Limit: int32(o.Limit)}
+		After: []byte(o.After), Limit: int32(o.Limit), Flags: flags}
 	if o.Stats {
 		rec.Flags |= wire.PageStats
 	}

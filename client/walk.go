@@ -121,7 +121,7 @@ func (l *lister) read(ctx context.Context, z listedZnode, budget *parallel.Budge
 func (l *lister) listPage(ctx context.Context, path, after string) (Page, error) {
 	req := l.c.newRequest(wire.OpListPage)
 	req.needs = wire.ExtensionsOf(wire.OpListPage)
-	page, err := l.c.listPage(ctx, path, PageOptions{After: after, Stats: true}, req)
+	page, err := l.c.listPage(ctx, path, PageOptions{After: after, Stats: true}, 0, req)
 	if !errors.Is(err, ErrUnsupported) {
 		return page, err
 	}

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/ipscheme"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -61,7 +61,7 @@ func newACL(id uint32, raw []byte) *acl {
 			a.world |= e.Perms
 			continue
 		case schemeIP:
-			prefix, _ := parsePrefix(string(e.ID))
+			prefix, _ := ipscheme.Parse(string(e.ID))
 			a.networks = append(a.networks, network{prefix, e.Perms})
 			continue
 		case schemeSASL:
@@ -182,48 +182,6 @@ func (a *acl) permsOfAddress(b []byte) (perms wire.Perms) {
 	return perms
 }
 
-// parsePrefix parses an address or a network like 10.0.0.0/8. Numbers may have a sign and leading
-// zeros, as in ZooKeeper.
-func parsePrefix(s string) (netip.Prefix, bool) {
-	text, bitsText, network := strings.Cut(s, "/")
-	addr, ok := parseIPv4(text)
-	if !ok {
-		var err error
-		if addr, err = netip.ParseAddr(text); err != nil || addr.Zone() != "" {
-			return netip.Prefix{}, false
-		}
-	}
-	var bits int
-	if network {
-		n, err := strconv.ParseInt(bitsText, 10, 32)
-		if err != nil {
-			return netip.Prefix{}, false
-		}
-		bits = int(n)
-	} else {
-		addr = addr.Unmap()
-		bits = addr.BitLen()
-	}
-	p, err := addr.Prefix(bits)
-	return p, err == nil
-}
-
-func parseIPv4(s string) (netip.Addr, bool) {
-	parts := strings.Split(s, ".")
-	var b [4]byte
-	if len(parts) != len(b) {
-		return netip.Addr{}, false
-	}
-	for i, part := range parts {
-		n, err := strconv.ParseInt(part, 10, 32)
-		if err != nil || n < 0 || n > 255 {
-			return netip.Addr{}, false
-		}
-		b[i] = byte(n)
-	}
-	return netip.AddrFrom4(b), true
-}
-
 // checkACL checks the form of a client's list.
 func checkACL(list wire.ACLs, ids Identities, settings Settings, entriesMax int) wire.ErrorCode {
 	if list.Len() == 0 || list.Len() > entriesMax {
@@ -242,7 +200,7 @@ func checkACLEntry(e wire.ACLEntry, ids Identities, settings Settings) bool {
 	case schemeWorld:
 		return string(e.ID) == "anyone"
 	case schemeIP:
-		_, ok := parsePrefix(string(e.ID))
+		_, ok := ipscheme.Parse(string(e.ID))
 		return ok
 	case schemeDigest:
 		text := strings.TrimRight(string(e.ID), ":")

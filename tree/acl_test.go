@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/ipscheme"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -196,7 +197,7 @@ func allowsNaively(list []wire.ACL, want wire.Perms, ids []Identity) bool {
 		for _, id := range ids {
 			same := e.ID.Scheme == id.Scheme && (e.ID.ID == id.ID || id == Identity{"sasl", "super"})
 			if e.ID.Scheme == "ip" && id.Scheme == "ip" {
-				prefix, _ := parsePrefix(e.ID.ID)
+				prefix, _ := ipscheme.Parse(e.ID.ID)
 				same = prefix.Contains(netip.MustParseAddr(id.ID))
 			}
 			if e.Perms&want != 0 && same {

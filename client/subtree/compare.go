@@ -23,6 +23,7 @@ type Change struct {
 	acl         []client.ACL
 	czxid       int64          // of a node to delete; 0 if the servers cannot check it
 	hasChildren bool           // of a node to delete
+	dataBytes   int            // of a node to delete
 	node        *input         // nil for a deletion
 	session     *client.Client // the import's second session, or nil
 }

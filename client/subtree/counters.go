@@ -9,18 +9,21 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 )
 
+// sequenceDigits is the length of the number in the name of a sequential node.
+const sequenceDigits = 10
+
 // sequenceOf returns the number at the end of a name, if it looks like that of a sequential node.
 func sequenceOf(name string) (number int64, ok bool) {
-	const digits = 10
-	if len(name) < digits {
+	if len(name) < sequenceDigits {
 		return 0, false
 	}
-	n, err := strconv.ParseUint(name[len(name)-digits:], 10, 31)
+	n, err := strconv.ParseUint(name[len(name)-sequenceDigits:], 10, 31)
 	return int64(n), err == nil
 }
 
@@ -103,6 +106,9 @@ type Counters struct {
 	StepsMax int64
 	// ExtraSteps raises the limit that applies if StepsMax is 0.
 	ExtraSteps int64
+	// GuessedStepsMax makes Import.Plan fail if more steps than this are only guessed from the names of children, because
+	// their parents' lines have no counter. 0 means no such limit.
+	GuessedStepsMax int64
 	// Announce gets a message for people before Raise takes many steps. It may be nil.
 	Announce func(message string)
 
@@ -120,7 +126,19 @@ const (
 	stepsPerNode = 100
 	// timestampMin is the lowest number in a name that is taken for a Unix time rather than a sequence number.
 	timestampMin = 1_000_000_000
+	// longNumberMin is the same for the last ten digits of a longer number. Those of a date and time, such as
+	// 20270108120000, are higher. Lower ones may be the sequence number of a name whose prefix ends with a digit.
+	longNumberMin = 100_000_000
 )
+
+// guessSequence returns the number at the end of a name, if that is more likely a sequence number than a time.
+func guessSequence(name string) (number int64, ok bool) {
+	number, ok = sequenceOf(name)
+	if digits := len(name) - len(strings.TrimRight(name, "0123456789")); digits > sequenceDigits {
+		return number, ok && number < longNumberMin
+	}
+	return number, ok && number < timestampMin
+}
 
 func (c *Counters) record(root string, n *Node) {
 	if c.next == nil {
@@ -131,8 +149,8 @@ func (c *Counters) record(root string, n *Node) {
 		c.exported[full] = *n.Counter
 		c.next[full] = max(c.next[full], *n.Counter)
 	}
-	number, ok := sequenceOf(path.Base(n.Path))
-	if !ok || number >= timestampMin {
+	number, ok := guessSequence(path.Base(n.Path))
+	if !ok {
 		return
 	}
 	parent := join(root, path.Dir(n.Path))
@@ -194,6 +212,29 @@ func (c *Counters) findLow(ctx context.Context, zk *client.Client, creates func(
 		}
 	}
 	return low, nil
+}
+
+// checkGuesses returns an error if the counters need more guessed steps than GuessedStepsMax. The list is that of findLow.
+func (c *Counters) checkGuesses(low []*lowCounter) error {
+	var all, guessed int64
+	var costliest *lowCounter
+	for _, l := range low {
+		if errors.Is(l.err, client.ErrNoAuth) { // no step is taken
+			continue
+		}
+		all += l.steps
+		if !l.stated {
+			guessed += l.steps
+			costliest = l
+		}
+	}
+	if c.GuessedStepsMax == 0 || guessed <= c.GuessedStepsMax {
+		return nil
+	}
+	return unusableError(fmt.Sprintf("some names end with ten digits, as those of sequential nodes do, and raising their parents' "+
+		"counters would take %d steps of two writes each, most of all for %s; if these are sequence numbers, "+
+		`run 'zabkeeper import' with --counter-steps %d; if not, use --counter-steps 0, or add "counter":0 to the parent's line`,
+		guessed, costliest.parent, all))
 }
 
 // tryStep returns the error with which the servers would refuse a step below an existing parent.

@@ -16,7 +16,7 @@ import (
 // Export calls fn for each node of the subtree at root, parents first. It calls the function 'denied' for nodes that
 // the client may not read, and leaves out what is below them.
 func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) error {
-	return export(ctx, zk, root, denied, func(n *exported) error {
+	return export(ctx, zk, root, false, denied, func(n *exported) error {
 		if n.ephemeral {
 			return nil
 		}
@@ -35,6 +35,9 @@ func ExportWithWarning(ctx context.Context, zk *client.Client, root string, fn f
 type Gaps struct {
 	Digests    string // the servers have hidden password hashes, so an import locks their users out
 	Ephemerals string // ephemeral nodes are left out on purpose
+	Containers string // they become ordinary nodes; ZooKeeper does not tell which nodes are containers, or have a TTL
+	TTLs       string // the same
+	Quotas     string // they are stored in /zookeeper
 	// Counters is always "".
 	//
 	// Deprecated: An export has the sequence counters.
@@ -45,18 +48,21 @@ type Gaps struct {
 func ExportWithGaps(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (Gaps, error) {
 	var hidden hiddenDigests
 	var ephemerals wording.Paths
-	err := export(ctx, zk, root, denied, func(n *exported) error {
+	var kinds lostKinds
+	err := export(ctx, zk, root, true, denied, func(n *exported) error {
 		if n.ephemeral {
 			ephemerals.Add(join(root, n.Path))
 			return nil
 		}
 		hidden.record(join(root, n.Path), n.acl)
+		kinds.record(root, n)
 		return fn(&n.Node)
 	})
 	if err != nil {
 		return Gaps{}, err
 	}
-	gaps := Gaps{Ephemerals: describeEphemerals(&ephemerals)}
+	gaps := Gaps{Ephemerals: describeEphemerals(&ephemerals), Quotas: describeQuotas(ctx, zk, root)}
+	gaps.Containers, gaps.TTLs = kinds.describe()
 	if hidden.paths.Len() > 0 {
 		gaps.Digests = fmt.Sprintf("%s, so an import of this export locks their users out; %s", hidden.problem(), hidden.advice())
 	}
@@ -70,13 +76,17 @@ type exported struct {
 	acl       []client.ACL
 	stat      client.Stat
 	children  []string // their paths
+
+	mode       client.CreateMode            // known only for the top, and where the stat shows it
+	childModes map[string]client.CreateMode // of the containers and the nodes with a TTL, by their names
 }
 
-// export is the walk of a subtree that exports, comparisons with a file, and pruning share.
-func export(ctx context.Context, zk *client.Client, root string, denied func(path string), fn func(*exported) error) error {
+// export is the walk of a subtree that exports, comparisons with a file, and pruning share. With withKinds, it also asks
+// which nodes are containers or have a TTL.
+func export(ctx context.Context, zk *client.Client, root string, withKinds bool, denied func(path string), fn func(*exported) error) error {
 	protectedParents := map[string]bool{}
 	read := func(path string, budget *parallel.Budget) (*exported, []string, error) {
-		n, err := readExported(ctx, zk, root, path, budget)
+		n, err := readExported(ctx, zk, root, path, withKinds, budget)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -103,13 +113,13 @@ func export(ctx context.Context, zk *client.Client, root string, denied func(pat
 	return parallel.Walk[string, *exported]{Read: read, Visit: visit}.Run("/")
 }
 
-func readExported(ctx context.Context, zk *client.Client, root, path string, budget *parallel.Budget) (*exported, error) {
+func readExported(ctx context.Context, zk *client.Client, root, path string, withKinds bool, budget *parallel.Budget) (*exported, error) {
 	full := join(root, path)
-	z, err := Reader{Client: zk}.ReadWithin(ctx, full, budget.Reserve)
+	z, err := Reader{Client: zk, Kinds: withKinds && path == "/"}.ReadWithin(ctx, full, budget.Reserve)
 	if err != nil {
 		return nil, err
 	}
-	n := &exported{Node: Node{Path: path}, ephemeral: z.Mode == client.ModeEphemeral, acl: z.ACL, stat: z.Stat}
+	n := &exported{Node: Node{Path: path}, ephemeral: z.Mode == client.ModeEphemeral, acl: z.ACL, stat: z.Stat, mode: z.Mode}
 	switch {
 	case z.Data == nil:
 	case utf8.Valid(z.Data):
@@ -119,7 +129,7 @@ func readExported(ctx context.Context, zk *client.Client, root, path string, bud
 	}
 	var names []string
 	if z.Stat.NumChildren > 0 {
-		if names, _, err = zk.ListAll(ctx, full); err != nil {
+		if names, n.childModes, err = listChildren(ctx, zk, full, withKinds); err != nil {
 			return nil, err
 		}
 	}
@@ -145,4 +155,15 @@ func readExported(ctx context.Context, zk *client.Client, root, path string, bud
 		n.Counter = &counter
 	}
 	return n, nil
+}
+
+// listChildren returns the names of a node's children, and their kinds if those are wanted and the server tells them.
+func listChildren(ctx context.Context, zk *client.Client, path string, withKinds bool) ([]string, map[string]client.CreateMode, error) {
+	if withKinds {
+		if names, modes, err := zk.ListAllWithKinds(ctx, path); !errors.Is(err, client.ErrUnsupported) {
+			return names, modes, err
+		}
+	}
+	names, _, err := zk.ListAll(ctx, path)
+	return names, nil, err
 }

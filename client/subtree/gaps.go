@@ -1,10 +1,12 @@
 package subtree
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 )
 
@@ -38,4 +40,60 @@ func describeEphemerals(paths *wording.Paths) string {
 		return ""
 	}
 	return fmt.Sprintf("left out %s, because ephemeral nodes belong to their sessions", paths)
+}
+
+// lostKinds collects the exported znodes that an import creates as ordinary ones.
+type lostKinds struct {
+	containers, ttls wording.Paths
+	listed           map[string]client.CreateMode // the kinds of the znodes that are still to come, from their parents' lists
+}
+
+func (k *lostKinds) record(root string, n *exported) {
+	if k.listed == nil {
+		k.listed = map[string]client.CreateMode{}
+	}
+	for name, mode := range n.childModes {
+		k.listed[zpath.Child(n.Path, name)] = mode
+	}
+	mode, isListed := k.listed[n.Path]
+	if !isListed {
+		mode = n.mode
+	}
+	delete(k.listed, n.Path)
+	switch mode {
+	case client.ModeContainer:
+		k.containers.Add(join(root, n.Path))
+	case client.ModeTTL:
+		k.ttls.Add(join(root, n.Path))
+	default:
+	}
+}
+
+func (k *lostKinds) describe() (containers, ttls string) {
+	if k.containers.Len() > 0 {
+		containers = fmt.Sprintf("an export does not keep containers, so after an import, the servers never delete %s", &k.containers)
+	}
+	if k.ttls.Len() > 0 {
+		ttls = fmt.Sprintf("an export does not keep TTLs, so after an import, the servers never delete %s", &k.ttls)
+	}
+	return containers, ttls
+}
+
+// describeQuotas returns a message about the quotas in a subtree, or "" for none.
+func describeQuotas(ctx context.Context, zk *client.Client, root string) string {
+	var paths wording.Paths
+	err := withWholeTree(ctx, zk, func(whole *client.Client) error {
+		found, err := quotasWithin(ctx, whole, realPath(zk, root))
+		for _, path := range found {
+			paths.Add(path)
+		}
+		return err
+	})
+	switch {
+	case err != nil:
+		return "an export does not keep quotas, and cannot tell whether this subtree has any: " + wording.PrintableLine(err.Error())
+	case paths.Len() > 0:
+		return fmt.Sprintf("an export does not keep the quota of %s; after an import, set it again with setquota", &paths)
+	}
+	return ""
 }

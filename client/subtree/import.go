@@ -35,6 +35,11 @@ type Import struct {
 	// InheritACLs gives a new node its parent's ACL if the input does not say which ACL it has, as 'zabkeeper create'
 	// does. Otherwise such a node is open.
 	InheritACLs bool
+	// Strict is for an input that people may have written. It refuses a path that has two lines with different content,
+	// unless those are in two exports. Outside an export, it also refuses a password in place of its hash.
+	Strict bool
+	// CheckOrigin gets the origin of each export that has one (see FirstLineOf). Its error stops Plan. It may be nil.
+	CheckOrigin func(origin string) error
 	// Announce gets messages for people before the import works in batches, or leaves a counter low. It may be nil.
 	Announce func(message string)
 	// DryRun makes Apply only check the changes, as Rehearsal does, and makes Finish change nothing.
@@ -48,6 +53,7 @@ type Import struct {
 
 	otherACLs wording.Paths
 	hidden    wording.Paths // created with an x in place of their password hashes
+	passwords wording.Paths // created with a password in place of its hash
 	system    wording.Paths
 	inUse     wording.Paths // not pruned, because they are ephemeral or have such nodes below them
 }
@@ -141,6 +147,7 @@ func (im *Import) Warnings() (all []string) {
 	warn("the ACL of %s differs from that in the input, and stays as it is; setAcl changes it", &im.otherACLs)
 	warn("the input has an x instead of the digests in the ACL of %s, which locks their users out; "+
 		"export the originals again with a login that has the permission ADMIN, delete the imported copies, and import again", &im.hidden)
+	warn("the ACL of %s has a password in place of its hash, so that user has no access; setAcl corrects it", &im.passwords)
 	warn("the input puts %s into /zookeeper, which belongs to the servers, and which exports leave out", &im.system)
 	warn("kept %s that the input lacks, because ephemeral nodes and their parents are never pruned", &im.inUse)
 	return all

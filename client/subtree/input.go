@@ -125,6 +125,9 @@ type reader struct {
 	json *json.Decoder
 	mark string // the last one that was read
 	line int    // of the last node or mark
+
+	strict      *strictCheck              // may be nil
+	checkOrigin func(origin string) error // may be nil
 }
 
 func newReader(in io.Reader) *reader {
@@ -151,7 +154,7 @@ func (r *reader) batch() (batch []*input, _ error) {
 func (r *reader) node() (*input, error) {
 	for {
 		n := new(input)
-		mark, err := r.decode(n)
+		l, err := r.decode(n)
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil, r.checkEnd()
@@ -159,34 +162,43 @@ func (r *reader) node() (*input, error) {
 			return nil, n.wrapError(err)
 		}
 		r.line = n.line
-		if mark == nil {
+		if l.Export.value == nil && l.Origin.value == nil {
 			if err := r.checkNode(n); err != nil {
 				return nil, n.wrapError(err)
 			}
 			return n, nil
 		}
-		if err := r.checkMark(*mark, n); err != nil {
+		if err := r.checkMark(l); err != nil {
 			return nil, n.wrapError(err)
 		}
-		r.mark = *mark
+		r.mark = *l.Export.value
+		if r.strict != nil && r.mark == markBegin {
+			r.strict.beginExport()
+		}
+		if origin := l.Origin.value; origin != nil && *origin != "/" && r.checkOrigin != nil {
+			if err := r.checkOrigin(*origin); err != nil {
+				return nil, err
+			}
+		}
 	}
 }
 
-// decode reads the next line into n. If that line is a mark, it returns the mark's word.
-func (r *reader) decode(n *input) (mark *string, _ error) {
+// decode reads the next line. It also stores the line's number, and the fields of a node, in n.
+func (r *reader) decode(n *input) (*line, error) {
 	r.in.end = r.json.InputOffset() + nodeBytesMax
 	r.json.More() // skips white space
 	n.line = r.in.lineAt(r.json.InputOffset())
-	line := struct {
-		*Node
-		Export *string `json:"export"`
-	}{Node: &n.Node}
 	const format = `each line must look like {"path":"/name","text":"value"}`
 	var kind *json.UnmarshalTypeError
 	var syntax *json.SyntaxError
-	switch err := r.json.Decode(&line); {
-	case err == nil, errors.Is(err, io.EOF):
-		return line.Export, err
+	var l line
+	err := r.json.Decode(&l)
+	n.Node = l.node()
+	switch {
+	case err == nil:
+		return &l, l.check()
+	case errors.Is(err, io.EOF):
+		return nil, err
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, unusableError("the input ends in the middle of this line; it was cut off, or a quote or a brace is missing")
 	case errors.As(err, &kind):
@@ -206,12 +218,23 @@ func (r *reader) checkNode(n *input) error {
 	if err := n.check(); err != nil {
 		return fmt.Errorf("%w: %w", ErrInput, err)
 	}
+	if r.strict != nil {
+		return r.strict.check(n)
+	}
 	return nil
 }
 
-func (r *reader) checkMark(mark string, line *input) error {
-	switch {
-	case mark != markBegin && mark != markEnd, line.Path != "":
+func (r *reader) checkMark(l *line) error {
+	var mark string
+	if l.Export.value != nil {
+		mark = *l.Export.value
+	}
+	switch origin := l.Origin.value; {
+	case origin != nil && mark != markBegin:
+		return unusableError(`only the first line of an export can have the field "origin"`)
+	case origin != nil && wire.CheckPath(*origin) != wire.OK:
+		return unusableError(`"origin" must be a valid path that begins with a slash`)
+	case mark != markBegin && mark != markEnd, l.Path.value != "":
 		return unusableError(`only the lines ` + FirstLine + ` and ` + LastLine + ` can have the field "export"`)
 	case mark == markBegin && r.mark == markBegin:
 		return unusableError("another export begins here, but the one before it is incomplete, because it lacks " + LastLine)

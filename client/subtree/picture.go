@@ -20,9 +20,20 @@ type Picture struct {
 }
 
 // ReadPicture reads a file with the checks of an import.
-func ReadPicture(in io.Reader) (*Picture, error) {
+func ReadPicture(in io.Reader) (*Picture, error) { return readPicture(newReader(in)) }
+
+// ReadPictureStrictly is ReadPicture with the checks of Import.Strict. It also refuses a child that comes before its
+// parent, which an import can create only if that parent happens to exist.
+func ReadPictureStrictly(in io.Reader) (*Picture, error) {
+	r := newReader(in)
+	r.strict = newStrictCheck()
+	r.strict.firstBelow = map[uint64]int{}
+	return readPicture(r)
+}
+
+func readPicture(r *reader) (*Picture, error) {
 	p := &Picture{nodes: map[string]*input{}, outline: newOutline()}
-	for r := newReader(in); ; {
+	for {
 		n, err := r.node()
 		switch {
 		case err != nil:
@@ -45,7 +56,7 @@ func TakePicture(ctx context.Context, zk *client.Client, root string, denied fun
 		p.denied[path] = true
 		denied(path)
 	}
-	err := export(ctx, zk, root, deny, func(n *exported) error {
+	err := export(ctx, zk, root, false, deny, func(n *exported) error {
 		if !n.ephemeral {
 			p.nodes[n.Path] = &input{Node: n.Node, acl: n.acl}
 		}

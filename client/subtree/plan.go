@@ -29,6 +29,8 @@ type Plan struct {
 	repeats    map[string]*input
 	deletions  []*Change // children first
 	hasUpdates bool
+	counters   []*lowCounter // those to raise
+	quotas     []string      // see Outlook
 
 	requestBytes int // the least that a transaction of all changes needs
 	guards       guards
@@ -81,7 +83,12 @@ func (im *Import) Plan(ctx context.Context, in io.Reader) (*Plan, error) {
 		takesChildren: map[string]bool{},
 	}
 	defer p.pool.Close()
-	if err := p.run(ctx, newReader(in)); err != nil {
+	r := newReader(in)
+	r.checkOrigin = im.CheckOrigin
+	if im.Strict {
+		r.strict = newStrictCheck()
+	}
+	if err := p.run(ctx, r); err != nil {
 		im.plan.changes.close()
 		return nil, unchanged(err)
 	}
@@ -224,6 +231,8 @@ func (p *planner) addCreate(ctx context.Context, n *input) (err error) {
 	c := newCreate(p.Root, n)
 	if defaultacl.HidesDigests(c.acl) {
 		p.hidden.Add(c.Path)
+	} else if p.Strict && len(n.ACL) > 0 && slices.ContainsFunc(c.acl, defaultacl.LacksHash) {
+		p.passwords.Add(c.Path)
 	}
 	if p.forCreator == nil && namesCreator(c.acl) {
 		p.forCreator = n
@@ -325,13 +334,16 @@ func (p *planner) checkReadable() error {
 	return nil
 }
 
-// checkCounters fails if a counter that the input states cannot be raised.
+// checkCounters fails if a counter that the input states cannot be raised, or if too many steps are guessed.
 func (p *planner) checkCounters(ctx context.Context) error {
 	relative := func(full string) string {
 		return cmp.Or(strings.TrimPrefix(full, strings.TrimSuffix(p.Root, "/")), "/")
 	}
 	low, err := p.Counters.findLow(ctx, p.Client, func(parent string) int64 { return p.outline.createsBelow(relative(parent)) })
 	if err != nil {
+		return err
+	}
+	if err := p.Counters.checkGuesses(low); err != nil {
 		return err
 	}
 	err = parallel.UntilError(len(low), concurrencyMax, func(i int) (err error) {
@@ -346,6 +358,7 @@ func (p *planner) checkCounters(ctx context.Context) error {
 	for _, l := range low {
 		if l.err == nil {
 			p.markParent(relative(l.parent))
+			p.counters = append(p.counters, l)
 		}
 	}
 	return p.judgeCounters(slices.DeleteFunc(low, func(l *lowCounter) bool { return l.err == nil }))

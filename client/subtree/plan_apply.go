@@ -17,8 +17,12 @@ import (
 //
 // With Replace, Prune or Atomic, Apply makes all changes or none if they fit into one transaction. That fails if another
 // client has changed one of the input's nodes since Plan read it. Otherwise Apply works in batches, as Import.Apply does.
+// It changes nothing if the whole would exceed a hard quota.
 func (p *Plan) Apply(ctx context.Context, made func(*Change)) error {
 	im := p.im
+	if err := p.checkQuotasAtOnce(ctx); err != nil {
+		return unchanged(err)
+	}
 	err := p.applyAtOnce(ctx, made)
 	tooLarge := errors.Is(err, errDoesNotFit)
 	goesOn := !im.isAllOrNothing() && (errors.Is(err, client.ErrNoAuth) || errors.Is(err, client.ErrNodeExists))
@@ -27,7 +31,7 @@ func (p *Plan) Apply(ctx context.Context, made func(*Change)) error {
 	case goesOn:
 		err = p.applyInBatches(ctx, made)
 	case tooLarge && !im.Atomic:
-		if err := cmp.Or(p.tryLargest(ctx), p.tryACLs(ctx)); err != nil {
+		if err := cmp.Or(p.tryLargest(ctx), p.tryACLs(ctx), p.checkQuotasInBatches(ctx)); err != nil {
 			return unchanged(err)
 		}
 		if im.isAllOrNothing() {

@@ -34,11 +34,12 @@ func (p *planner) findExtras(ctx context.Context, hasLastLine bool) error {
 	var extras []*Change
 	inUse := map[string]bool{}
 	denied := func(path string) { p.refusals.paths.Add(join(p.Root, path)) }
-	err := export(ctx, p.Client, p.Root, denied, func(n *exported) error {
+	err := export(ctx, p.Client, p.Root, false, denied, func(n *exported) error {
 		if p.outline.get(n.Path).has(listed | implied) {
 			return nil
 		}
 		c := &Change{Path: join(p.Root, n.Path), Delete: true, Version: n.stat.Version, hasChildren: len(n.children) > 0}
+		c.dataBytes = int(n.stat.DataLength)
 		if p.extensions.Has(client.ExtCheckCzxid) {
 			c.czxid = n.stat.Czxid
 		}

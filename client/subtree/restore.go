@@ -46,7 +46,10 @@ type saved struct {
 }
 
 // Saved is a subtree of an earlier state, with the nodes above it.
-type Saved struct{ top *saved }
+type Saved struct {
+	top  *saved
+	root string // of the subtree
+}
 
 // Save takes the subtree at root from all nodes of a tree, which come parents first. It leaves out ephemeral nodes and /zookeeper.
 func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
@@ -77,7 +80,7 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 	if byPath[root] == nil {
 		return nil, fmt.Errorf("%s did not exist, or was ephemeral", root)
 	}
-	return &Saved{byPath["/"]}, nil
+	return &Saved{byPath["/"], root}, nil
 }
 
 // Restore returns a subtree to the saved state, while other clients work: it deletes, changes and creates nodes with ordinary
@@ -89,21 +92,35 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 // there are ephemeral nodes below it, it keeps its current kind instead. If it is then a container or has a TTL, the
 // servers will delete it once it is empty, so Restore does the rest of its work and then returns an error.
 func (s *Saved) Restore(ctx context.Context, zk *client.Client, dryRun bool, onAction func(Action, string)) error {
-	if err := zk.Sync(ctx, "/"); err != nil {
+	r := &restoration{zk: zk, onAction: onAction}
+	if dryRun {
+		r.dryRun = &dryRestore{ledger: &ledger{zk: zk}}
+	}
+	return r.run(ctx, s.top)
+}
+
+// Rehearse is a dry run of Restore that also returns the steps for counters. It fails with client.ErrQuotaExceeded if
+// the restore would stop at a hard quota.
+func (s *Saved) Rehearse(ctx context.Context, zk *client.Client, onAction func(Action, string)) (Outlook, error) {
+	dry := &dryRestore{ledger: readLedger(ctx, zk, s.root)}
+	r := &restoration{zk: zk, onAction: onAction, dryRun: dry}
+	err := r.run(ctx, s.top)
+	outlook := Outlook{Counters: dry.counters}
+	if err == nil {
+		outlook.Quotas, err = dry.ledger.verdict()
+	}
+	return outlook.sorted(), err
+}
+
+func (r *restoration) run(ctx context.Context, top *saved) error {
+	if err := r.zk.Sync(ctx, "/"); err != nil {
 		return err
 	}
-	all, err := diffTree(ctx, zk, s.top)
+	all, err := diffTree(ctx, r.zk, top)
 	if err != nil {
 		return err
 	}
-	r := restoration{
-		zk:           zk,
-		dryRun:       dryRun,
-		onAction:     onAction,
-		unsettled:    map[*saved]bool{},
-		createdEarly: map[*saved]bool{},
-		recreated:    map[*saved]bool{},
-	}
+	r.unsettled, r.createdEarly, r.recreated = map[*saved]bool{}, map[*saved]bool{}, map[*saved]bool{}
 	for _, step := range []func(context.Context, []*nodeDiff) error{r.removeChangedKinds, r.removeExtra, r.shrink, r.rebuild, r.raiseRecreated} {
 		if err := step(ctx, all); err != nil {
 			return err

@@ -67,7 +67,7 @@ func (r *restoration) remove(ctx context.Context, nodes []*nodeDiff) error {
 			inUse[path.Dir(d.path)] = true
 			r.onAction(Kept, d.path)
 		default:
-			if err := r.add(ctx, write{Action: Deleted, saved: d.saved}); err != nil {
+			if err := r.add(ctx, write{Action: Deleted, saved: d.saved, oldBytes: d.stat.DataLength}); err != nil {
 				return err
 			}
 		}
@@ -82,7 +82,7 @@ func (r *restoration) shrink(ctx context.Context, all []*nodeDiff) error {
 			continue
 		}
 		d.dataDiffers = false
-		if err := r.add(ctx, write{Action: DataSet, saved: d.saved}); err != nil {
+		if err := r.add(ctx, write{Action: DataSet, saved: d.saved, oldBytes: d.stat.DataLength}); err != nil {
 			return err
 		}
 	}
@@ -120,7 +120,7 @@ func (r *restoration) restoreNode(ctx context.Context, d *nodeDiff) error {
 		return nil
 	}
 	if d.dataDiffers {
-		if err := r.add(ctx, write{Action: DataSet, saved: d.saved}); err != nil {
+		if err := r.add(ctx, write{Action: DataSet, saved: d.saved, oldBytes: d.stat.DataLength}); err != nil {
 			return err
 		}
 	}
@@ -136,7 +136,12 @@ func (r *restoration) restoreCounter(ctx context.Context, d *nodeDiff) error {
 	if !plan.reached {
 		r.onAction(CounterLow, d.path)
 	}
-	if r.dryRun || plan.before <= counterOf(&d.stat) {
+	steps := plan.before - counterOf(&d.stat)
+	if steps <= 0 {
+		return nil
+	}
+	if r.dryRun != nil {
+		r.dryRun.addSteps(d.path, steps)
 		return nil
 	}
 	first := slices.IndexFunc(d.childDiffs, func(c *nodeDiff) bool { return c.missing })

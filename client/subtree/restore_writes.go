@@ -12,7 +12,7 @@ import (
 // restoration makes the changes of Restore in order, with many changes in each transaction.
 type restoration struct {
 	zk       *client.Client
-	dryRun   bool
+	dryRun   *dryRestore // nil if the changes are made
 	onAction func(Action, string)
 
 	pending      []write
@@ -25,6 +25,29 @@ type restoration struct {
 	reapableErr  error           // reports the first node that the servers will delete, because it keeps the wrong kind
 }
 
+// dryRestore collects what the writes of a dry run would need.
+type dryRestore struct {
+	ledger   *ledger
+	counters []CounterRaise
+}
+
+func (d *dryRestore) add(w write) {
+	switch w.Action {
+	case Created:
+		d.ledger.add(w.path, 1, len(w.data))
+	case DataSet:
+		d.ledger.add(w.path, 0, len(w.data)-int(w.oldBytes))
+	case Deleted:
+		d.ledger.add(w.path, -1, -int(w.oldBytes))
+	default: // an ACL does not count for a quota
+	}
+}
+
+func (d *dryRestore) addSteps(path string, steps int64) {
+	d.counters = append(d.counters, CounterRaise{path, steps})
+	d.ledger.addSteps(path)
+}
+
 // counterRaised is the action of a write that raises a sequence counter. It is not reported.
 const counterRaised Action = "raise"
 
@@ -32,7 +55,8 @@ const counterRaised Action = "raise"
 type write struct {
 	Action
 	*saved
-	raiseTo int64 // for counterRaised
+	raiseTo  int64 // for counterRaised
+	oldBytes int32 // the length of the data that is replaced or deleted
 }
 
 // isSeparate reports whether the write cannot be part of a batch's transaction.
@@ -45,7 +69,8 @@ func (r *restoration) report(w write) {
 }
 
 func (r *restoration) add(ctx context.Context, w write) error {
-	if r.dryRun {
+	if r.dryRun != nil {
+		r.dryRun.add(w)
 		r.report(w)
 		return nil
 	}

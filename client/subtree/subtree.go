@@ -7,7 +7,12 @@
 // /zookeeper are left out.
 package subtree
 
-import "errors"
+import (
+	"encoding/json"
+	"errors"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+)
 
 // FirstLine and LastLine enclose the nodes in a file. The first announces the last, which must be written only if the
 // export is complete, so that an import notices a file that was cut off.
@@ -17,6 +22,16 @@ const (
 
 	markBegin, markEnd = "begin", "end"
 )
+
+// FirstLineOf returns the first line for an export of the subtree at origin, which is a path as the servers know it. For
+// the root, that is FirstLine.
+func FirstLineOf(origin string) string {
+	if origin == "" || origin == "/" {
+		return FirstLine
+	}
+	quoted, _ := json.Marshal(origin) // a string cannot fail
+	return `{"export":"` + markBegin + `","origin":` + string(wording.PrintableJSON(quoted)) + `}`
+}
 
 // Node is an exported node. In a file, each node is one line of JSON. A node with neither Text nor Bytes has null data,
 // which clients can distinguish from empty data.

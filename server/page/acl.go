@@ -7,17 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"path"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-var (
-	errNoHash       = errors.New("a digest entry needs the hash of the password")
-	errNoDefaultACL = errors.New("choose an ACL for the new znode")
-)
+var errNoDefaultACL = errors.New("choose an ACL for the new znode")
 
 // readACL returns a node without its data. A user who has only the permission ADMIN may see that much.
 func readACL(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
@@ -32,7 +28,7 @@ func writeACL(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	if err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, dataMax)).Decode(&entries); err != nil || len(entries) == 0 {
 		return nil, fmt.Errorf("%w: an ACL is a list of at least one entry, such as world:anyone:r", errRequest)
 	}
-	acl, err := parseACL(entries)
+	acl, err := parseWrittenACL(entries)
 	if err != nil {
 		return nil, err
 	}
@@ -69,31 +65,22 @@ func formatACL(acl []client.ACL) (entries []string) {
 	return entries
 }
 
-// parseACL parses an ACL that is about to be sent to the server.
+// parseWrittenACL parses and checks an ACL that the user has entered.
+func parseWrittenACL(entries []string) ([]client.ACL, error) {
+	acl, err := parseACL(entries)
+	if err != nil {
+		return nil, err
+	}
+	return acl, defaultacl.CheckWritten(acl)
+}
+
 func parseACL(entries []string) (acl []client.ACL, _ error) {
 	for _, text := range entries {
 		entry, err := wire.ParseACL(text)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", errRequest, err)
 		}
-		if err := checkHash(entry); err != nil {
-			return nil, err
-		}
 		acl = append(acl, entry)
 	}
 	return acl, nil
-}
-
-// checkHash refuses an entry that no login matches. Such an entry often has a plain password, which
-// would stay in the servers' logs even if the write failed.
-func checkHash(entry client.ACL) error {
-	if !defaultacl.LacksHash(entry) {
-		return nil
-	}
-	user, _, _ := strings.Cut(entry.ID.ID, ":")
-	if strings.HasSuffix(entry.ID.ID, defaultacl.HiddenDigest) {
-		return fmt.Errorf("%w, but that of %s has an x, which servers show instead of a hash; "+
-			"read the original ACL again with a login that has the permission admin", errNoHash, user)
-	}
-	return fmt.Errorf("%w, but that of %s has none; log in as that user, and choose the scheme auth", errNoHash, user)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/security/defaultacl"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
@@ -73,7 +74,7 @@ func refuse(w http.ResponseWriter, err error) {
 		{client.ErrBadArguments, http.StatusBadRequest},
 		{errRequest, http.StatusBadRequest},
 		{subtree.ErrInput, http.StatusBadRequest},
-		{errNoHash, http.StatusBadRequest},
+		{defaultacl.ErrNoHash, http.StatusBadRequest},
 		{errEmptyFile, http.StatusBadRequest},
 		{errOpenTop, http.StatusConflict},
 		{errNoDefaultACL, http.StatusConflict},

@@ -42,7 +42,8 @@ func (p *Page) oneAtATime(export http.HandlerFunc) http.HandlerFunc {
 func (p *Page) exportSubtree(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	root := r.FormValue("path")
 	lines, denied := []json.RawMessage{}, []string{}
-	size := len(subtree.FirstLine + "\n" + subtree.LastLine + "\n")
+	firstLine := subtree.FirstLineOf(root)
+	size := len(firstLine + "\n" + subtree.LastLine + "\n")
 	var cost importCost
 	// The function for denied znodes cannot return an error, so it ends the export in this way.
 	ctx, stop := context.WithCancel(ctx)
@@ -73,13 +74,16 @@ func (p *Page) exportSubtree(ctx context.Context, c *client.Client, r *http.Requ
 		lastLine = ""
 	}
 	return map[string]any{
-		"first_line": subtree.FirstLine,
+		"first_line": firstLine,
 		"nodes":      lines,
 		"last_line":  lastLine,
 		"denied":     denied,
 		"warning":    cost.warning(min(cmp.Or(p.opt.FrameBytesMax, wire.FrameBytesMax), wire.FrameBytesMax)),
 		"digests":    gaps.Digests,
 		"ephemerals": gaps.Ephemerals,
+		"containers": gaps.Containers,
+		"ttls":       gaps.TTLs,
+		"quotas":     gaps.Quotas,
 	}, err
 }
 

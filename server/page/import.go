@@ -25,6 +25,9 @@ import (
 // counterStepsMax is how far an import raises the sequence counters, all together.
 const counterStepsMax = 1_000_000
 
+// guessedStepsMax is how many of those steps may be guessed from names, as with 'zabkeeper import'.
+const guessedStepsMax = 2000
+
 var (
 	errImport    = errors.New("this import is too large for the page; use 'zabkeeper import'")
 	errStale     = errors.New("the tree has changed since you read the differences; import again")
@@ -54,9 +57,10 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ an
 		Replace:     true,
 		Atomic:      true,
 		InheritACLs: true,
+		Strict:      true,
 		DryRun:      true,
 		Announce:    func(message string) { warnings = append(warnings, message) },
-		Counters:    subtree.Counters{StepsMax: counterStepsMax},
+		Counters:    subtree.Counters{StepsMax: counterStepsMax, GuessedStepsMax: guessedStepsMax},
 	}
 	defer func() {
 		err = errors.Join(err, im.Finish(ctx))
@@ -88,11 +92,18 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ an
 		return nil, err
 	}
 	lockouts, err := warnOfLockouts(ctx, c, changes)
-	return map[string]any{"changes": changes, "digest": digest, "warnings": slices.Concat(warnings, im.Warnings(), lockouts)}, err
+	outlook := plan.Outlook()
+	return map[string]any{
+		"changes":  changes,
+		"counters": outlook.Counters,
+		"quotas":   outlook.Quotas,
+		"digest":   digest,
+		"warnings": slices.Concat(warnings, im.Warnings(), lockouts),
+	}, err
 }
 
-// checkFile checks a file's ACLs before any of them reaches the server, and returns that of its top.
-// It leaves malformed lines to the import, which describes them better.
+// checkFile returns the ACL of a file's top. It refuses hidden digests, because the import's own refusal advises a flag.
+// It leaves all other mistakes in lines to the import.
 func checkFile(file []byte) (topACL []client.ACL, _ error) {
 	lines := json.NewDecoder(textfile.NewStrictReader(bytes.NewReader(file)))
 	for isEmpty := true; ; {
@@ -106,9 +117,9 @@ func checkFile(file []byte) (topACL []client.ACL, _ error) {
 			return topACL, nil
 		}
 		isEmpty = isEmpty && n.Export != ""
-		acl, err := parseACL(n.ACL)
-		if errors.Is(err, errNoHash) {
-			return nil, fmt.Errorf("the line for %s: %w", n.Path, err)
+		acl, _ := parseACL(n.ACL)
+		if defaultacl.HidesDigests(acl) {
+			return nil, fmt.Errorf("the line for %s: %w", n.Path, defaultacl.CheckWritten(acl))
 		}
 		if n.Path == "/" {
 			topACL = acl

@@ -125,7 +125,7 @@ func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, err
 
 // createNode gives the new node the default ACL if there are no entries.
 func createNode(ctx context.Context, c *client.Client, path string, data []byte, entries []string) error {
-	acl, err := parseACL(entries)
+	acl, err := parseWrittenACL(entries)
 	if len(entries) == 0 {
 		acl, err = defaultACL(ctx, c, path)
 	}

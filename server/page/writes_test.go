@@ -136,6 +136,35 @@ func TestExportAndImportAgree(t *testing.T) {
 	}
 }
 
+func TestAnExportComesBackAndNamesItsGaps(t *testing.T) {
+	f := newWritableFixture(t)
+	acl, err := client.ParseACL("world:anyone:cdrwa,digest:app:plainpw:r")
+	require.NoError(t, err)
+	f.create("/app", client.CreateOptions{ACL: acl})
+	f.create("/app/locks", client.CreateOptions{Mode: client.ModeContainer})
+	f.create("/app/flag", client.CreateOptions{Mode: client.ModeTTL, TTL: time.Hour})
+	var export struct {
+		First            string `json:"first_line"`
+		Last             string `json:"last_line"`
+		Nodes            []json.RawMessage
+		Containers, TTLs string
+	}
+	f.get("/api/subtree?path=/app", &export)
+	require.Equal(t, `{"export":"begin","origin":"/app"}`, export.First)
+	require.Contains(t, export.Containers, "/app/locks")
+	require.Contains(t, export.TTLs, "/app/flag")
+	lines := fmt.Sprintf("%s%s%s", export.Nodes[0], export.Nodes[1], export.Nodes[2])
+	f.want(anna, "PUT subtree?path=/copy", export.First+lines+export.Last, 200, "a password in place of its hash")
+	f.want(anna, "PUT subtree?path=/copy", lines, 400, "needs the hash")
+}
+
+func TestPreviewShowsCountersAndRefusesGuesses(t *testing.T) {
+	f := newWritableFixture(t)
+	f.want(anna, "PUT subtree?path=/q", `{"path":"/","counter":3}`, 200, `"counters":[{"path":"/q","steps":3}]`)
+	f.want(anna, "PUT subtree?path=/q", `{"path":"/"} {"path":"/0000020000"}`, 400, "--counter-steps")
+	f.want(anna, "PUT subtree?path=/q", `{"path":"/"} {"path":"/","text":"x"}`, 400, "same path")
+}
+
 func TestExportCountsEncodedBytes(t *testing.T) {
 	f := newFixture(t)
 	for i := range 3 { // JSON needs six bytes for each of these

@@ -172,7 +172,7 @@ func exportAll(t *trial) {
 	o := t.run("", "export", t.at("/app"))
 	t.wantSecretNamed(o)
 	var nodes []subtree.Node
-	lines, isComplete := strings.CutSuffix(strings.TrimPrefix(o.stdout, subtree.FirstLine+"\n"), subtree.LastLine+"\n")
+	lines, isComplete := strings.CutSuffix(strings.TrimPrefix(o.stdout, subtree.FirstLineOf(t.root+"/app")+"\n"), subtree.LastLine+"\n")
 	assert.Equal(t, !t.anonymous, isComplete)
 	for line := range strings.Lines(lines) {
 		nodes = append(nodes, subtree.Node{})

@@ -62,7 +62,7 @@ func applyFile(t *trial) {
 	takeLocks(t, t.owner, t.root+"/copy/locks", 2*time.Millisecond)
 	drifted := t.look("/copy")
 
-	plan := t.run("", "diff", t.at("/copy"), file)
+	plan := t.run("", "diff", "--values", t.at("/copy"), file)
 	assert.Contains(t, plan.stdout, "-other\n+token\n")
 	o := t.run("", "import", "--replace", "--prune", "--atomic", file, t.at("/copy"))
 	t.wantSecretNamed(o)

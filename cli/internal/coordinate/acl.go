@@ -20,6 +20,13 @@ type aclFlag []client.ACL
 
 func (f *aclFlag) addTo(cmd *cobra.Command, byDefault string) {
 	cmd.Flags().Var(f, "acl", "protect the znodes that it creates, for example with auth::cdrwa (default: "+byDefault+")")
+	// An error of Set would be printed with the flag's value, and so with the password.
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if err := defaultacl.CheckWritten(*f); err != nil {
+			return fmt.Errorf("--acl: %w", err)
+		}
+		return nil
+	}
 }
 
 func (f *aclFlag) Set(text string) (err error) {

@@ -28,10 +28,12 @@ const (
 type differ struct {
 	env                          *cluster.Environment
 	numbers, acceptHiddenDigests bool
+	showsValues                  bool
 	output                       console.Format
 
 	nodes              atomic.Int64 // compared so far
 	different          int
+	hasHiddenValues    bool
 	unreadable, hidden wording.Paths
 }
 
@@ -40,7 +42,9 @@ func newDiffCommand(env *cluster.Environment) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff FIRST SECOND",
 		Short: "Compare the data of two clusters, or of a cluster and a file",
-		Long: `Compare the data and ACLs of two trees, znode by znode, and show how their values differ.
+		Long: `Compare the data and ACLs of two trees, znode by znode. Values may be secret, so they
+are shown only on a terminal, or with --values.
+
 Each argument is one of these:
 
   HOST:PORT[,HOST:PORT...][/PATH]   servers, which can run zabkeeper or ZooKeeper
@@ -50,7 +54,8 @@ Each argument is one of these:
 
 Between two clusters, a znode that differs is read again before it is reported. To compare
 two servers of one cluster, give the address of one server in each argument. A comparison
-with a file leaves out ephemeral znodes, /zookeeper and sequence counters.
+with a file leaves out ephemeral znodes, /zookeeper and sequence counters. Comparing a
+FILE with itself finds the mistakes in it, and needs no server.
 
 Exit status: 0 if the trees are equal, 1 if they differ, 2 if they could not be compared
 completely, and 3 if no server could be reached.`,
@@ -58,9 +63,15 @@ completely, and 3 if no server could be reached.`,
   zabkeeper diff staging/app production/app
   zabkeeper diff old:2181/app new:2181/app`,
 		Args: cobra.ExactArgs(2),
-		RunE: func(c *cobra.Command, args []string) error { return d.run(c.Context(), args) },
+		RunE: func(c *cobra.Command, args []string) error {
+			if !c.Flags().Changed("values") {
+				_, d.showsValues = console.Terminal(env.Stdout)
+			}
+			return d.run(c.Context(), args)
+		},
 	}
 	d.output.AddTo(c)
+	c.Flags().BoolVar(&d.showsValues, "values", false, "show how the values differ, even if the output is not a terminal")
 	c.Flags().BoolVar(&d.numbers, "numbers", false, "also compare zxids, times and versions, which 'follow' copies")
 	c.Flags().BoolVar(&d.acceptHiddenDigests, "accept-hidden-digests", false, "succeed although the digests in some ACLs cannot be compared")
 	flagcheck.Declare(c, flagcheck.Address(func(l *flagcheck.Line) bool { return l.HasAddress(0) && l.HasAddress(1) }))
@@ -78,6 +89,9 @@ func (d *differ) run(ctx context.Context, args []string) error {
 	err := compare(ctx, args)
 	if d.acceptHiddenDigests && d.hidden.Len() > 0 {
 		printWarnings(d.env.Stderr, []string{"did not compare the digests in the ACL of " + d.hidden.String()})
+	}
+	if d.hasHiddenValues {
+		_, _ = fmt.Fprintln(d.env.Stderr, "values are left out, because they may be secret; --values shows them")
 	}
 	var different error
 	if d.different > 0 {

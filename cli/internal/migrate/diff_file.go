@@ -76,7 +76,7 @@ func readPicture(name string) (*subtree.Picture, error) {
 		return nil, err
 	}
 	defer f.Close() //nolint:errcheck // it was only read
-	picture, err := subtree.ReadPicture(textfile.NewStrictReader(f))
+	picture, err := subtree.ReadPictureStrictly(textfile.NewStrictReader(f))
 	if err != nil { // it may quote the file
 		return nil, errors.New(wording.PrintableLine(name + ": " + err.Error()))
 	}

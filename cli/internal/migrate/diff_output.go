@@ -17,11 +17,18 @@ import (
 // shortValueMax is the length up to which two values can stand on their znode's line.
 const shortValueMax = 60
 
-// print prints a difference, with a text diff of the values. Two clusters can differ in thousands of znodes, so for
-// them, 'compact' puts short values on the znode's own line.
+// print prints a difference, with a text diff of the values if those are shown. Two clusters can differ in thousands of
+// znodes, so for them, 'compact' puts short values on the znode's own line.
 func (d *differ) print(found migration.Difference, compact bool) error {
 	d.different++
-	lines := textDiff(found.A, found.B)
+	var lines string
+	switch {
+	case bytes.Equal(found.A, found.B) || !isText(found.A) || !isText(found.B):
+	case d.showsValues:
+		lines = textDiff(found.A, found.B)
+	default:
+		d.hasHiddenValues = true
+	}
 	if d.output != console.Text {
 		fields := map[string]string{"path": found.Path, "difference": found.What}
 		if lines != "" {
@@ -44,11 +51,8 @@ func isShortLine(value []byte) bool {
 
 func isText(value []byte) bool { return utf8.Valid(value) && !bytes.ContainsRune(value, 0) }
 
-// textDiff returns the hunks of a unified diff, or "" if the values are equal or are not text.
+// textDiff returns the hunks of a unified diff.
 func textDiff(a, b []byte) string {
-	if bytes.Equal(a, b) || !isText(a) || !isText(b) {
-		return ""
-	}
 	// Most values have no final line end, so that is worth a remark only if it is a difference.
 	if !bytes.HasSuffix(a, []byte("\n")) && !bytes.HasSuffix(b, []byte("\n")) {
 		a, b = withLineEnd(a), withLineEnd(b)

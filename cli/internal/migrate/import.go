@@ -34,15 +34,19 @@ const exportFlags = "replace prune atomic accept-hidden-digests counter-steps"
 // long for a library's default, but better than a refusal.
 const extraCounterSteps = 9_000_000
 
+// guessedStepsMax is how many steps for counters an import takes without being asked, if only names suggest them.
+const guessedStepsMax = 2000
+
 // importer imports a file that 'zabkeeper export' has written.
 type importer struct {
 	subtree.Import
 	env                             *cluster.Environment
+	counterSteps                    int64
 	created, changed, kept, deleted int
 }
 
 func newImportCommand(env *cluster.Environment) *cobra.Command {
-	im := &importer{Import: subtree.Import{Root: "/", InheritACLs: true}, env: env}
+	im := &importer{Import: subtree.Import{Root: "/", InheritACLs: true, Strict: true}, env: env}
 	im.Counters.ExtraSteps = extraCounterSteps
 	var from migration.Files
 	var sourceLogins []string
@@ -62,7 +66,8 @@ Otherwise read an export from FILE or standard input, and create its znodes at P
 whose parent must exist. The whole input is checked first: a mistake, or an export that was
 cut off, changes nothing. Znodes that exist with other data are listed and stay as they are,
 unless you use --replace. Existing znodes keep their ACLs. Sequential creates go on where
-the original's would. If an import is interrupted, run it again to continue.
+the original's would. If an import is interrupted, run it again to continue. An export
+from below the root needs a PATH or a chroot; to import it at the root, write /.
 
 With --replace or --prune, all changes are one transaction if they fit into one, and it
 fails if another client changes the znodes in the meantime.
@@ -97,8 +102,9 @@ parents come first: {"path":"/"} and then, for example, {"path":"/name","text":"
 	c.Flags().BoolVar(&im.Prune, "prune", false, "delete the znodes below PATH that the export lacks, except ephemeral ones and their parents")
 	c.Flags().BoolVar(&im.Atomic, "atomic", false, "change nothing unless all changes fit into one transaction")
 	c.Flags().BoolVar(&im.AcceptHiddenDigests, "accept-hidden-digests", false, "import ACLs that have an x in place of their digests, which locks those users out")
-	c.Flags().Int64Var(&im.Counters.StepsMax, "counter-steps", 0,
-		"raise the sequence counters by at most this much in all; 0 leaves them as they are (default: 10000000, and 100 for each sequential znode)")
+	c.Flags().Int64Var(&im.counterSteps, "counter-steps", 0,
+		"raise the sequence counters by at most this much in all; 0 leaves them as they are "+
+			"(default: 10000000, and 100 for each sequential znode, but only 2000 for counters that are guessed from names)")
 	c.Flags().BoolVar(&im.DryRun, "dry-run", false, "check everything and print what would be done, but do nothing")
 	flagcheck.Declare(c,
 		flagcheck.Address(importHasAddress),
@@ -127,18 +133,22 @@ func importHasAddress(l *flagcheck.Line) bool {
 
 func (im *importer) run(c *cobra.Command, args []string) error {
 	ctx := c.Context()
-	if im.Counters.StepsMax < 0 {
+	if im.counterSteps < 0 {
 		return errors.New("--counter-steps cannot be negative")
 	}
-	if im.Counters.StepsMax == 0 && c.Flags().Changed("counter-steps") {
-		im.Counters.StepsMax = -1
+	if c.Flags().Changed("counter-steps") {
+		im.Counters.StepsMax = cmp.Or(im.counterSteps, -1)
+	} else {
+		im.Counters.GuessedStepsMax = guessedStepsMax
 	}
+	allArgs := args
 	in, args, err := openExport(im.env, args)
 	if err != nil {
 		return err
 	}
 	defer in.Close() //nolint:errcheck // it was only read
-	if im.Prune && !namesSubtree(cmp.Or(cluster.Address(args), c.Flag("server").Value.String())) {
+	address := cmp.Or(cluster.Address(args), c.Flag("server").Value.String())
+	if im.Prune && !namesSubtree(address) {
 		return errors.New("--prune needs the path of a subtree on the command line, and that cannot be the root")
 	}
 	im.InputIsWhole = isRegularFile(in)
@@ -149,6 +159,10 @@ func (im *importer) run(c *cobra.Command, args []string) error {
 	target, err := im.env.Cluster.Find(cluster.Address(args))
 	if err != nil {
 		return console.Exit(console.StatusNoServers, err)
+	}
+	if target.Chroot == "" && !strings.Contains(address, "/") {
+		file := allArgs[:len(allArgs)-len(args)]
+		im.CheckOrigin = func(origin string) error { return askForTarget(c, file, cluster.Address(args), origin) }
 	}
 	if im.Client, err = target.ConnectForTree(ctx, im.env.Stderr); err != nil {
 		return console.Exit(console.StatusNoServers, err)
@@ -217,7 +231,11 @@ func (im *importer) importAll(ctx context.Context, nodes io.Reader) error {
 	var failures []error
 	if plan != nil {
 		printWarnings(im.env.Stderr, im.Warnings())
-		_, _ = fmt.Fprintln(im.env.Stderr, im.summary())
+		summary := im.summary()
+		if im.DryRun && err == nil {
+			summary += im.printOutlook(plan.Outlook())
+		}
+		_, _ = fmt.Fprintln(im.env.Stderr, summary)
 		if refused := im.Incomplete(); refused != nil {
 			failures = append(failures, fmt.Errorf("the import is incomplete: %w; log in with --auth, and run it again", refused))
 		}
@@ -227,6 +245,17 @@ func (im *importer) importAll(ctx context.Context, nodes io.Reader) error {
 		failures = append(failures, errors.New(wording.PrintableLine(console.PlainWords(cluster.ExplainTimeout(err)))))
 	}
 	return console.Failed(errors.Join(failures...))
+}
+
+// printOutlook prints the rest of a dry run, and returns the end of its summary.
+func (im *importer) printOutlook(outlook subtree.Outlook) string {
+	for _, c := range outlook.Counters {
+		_, _ = fmt.Fprintln(im.env.Stdout, c)
+	}
+	for _, message := range outlook.Quotas {
+		_, _ = fmt.Fprintln(im.env.Stderr, message)
+	}
+	return wording.CounterSteps(outlook.Steps())
 }
 
 func (im *importer) summary() string {

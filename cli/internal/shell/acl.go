@@ -54,12 +54,9 @@ func runSetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 	if err != nil {
 		return result{}, &usageError{err.Error()}
 	}
-	if entry, found := findPlainPassword(acl); found && !sh.link.active {
-		user, _, _ := strings.Cut(entry.ID.ID, ":")
-		return result{}, fmt.Errorf("the list needs the hash of %s's password, and no other entry could correct it later; "+
-			"nothing was changed; log in with digest:%[1]s:PASSWORD, and use auth::%s", user, entry.Perms)
+	if err := sh.checkACL(acl); err != nil {
+		return result{}, err
 	}
-	sh.warnOfPasswords(acl)
 	var stat client.Stat
 	if in.bool("recursive") {
 		stat, err = sh.setACLs(ctx, in.args[0], acl, in.version())
@@ -69,30 +66,18 @@ func runSetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 	return withStat(in, "", map[string]any{"path": in.args[0]}, stat), err
 }
 
-// findPlainPassword returns an entry that has a plain password instead of a hash, provided that the ACL would lock everyone
-// out. It finds nothing if another entry still lets a client change the ACL.
-func findPlainPassword(list []client.ACL) (_ client.ACL, found bool) {
-	canCorrect := func(a client.ACL) bool { return a.Perms&client.PermAdmin != 0 && !defaultacl.LacksHash(a) }
-	// An entry with only a user name does not count, because the servers refuse it themselves.
-	hasPassword := func(a client.ACL) bool { return defaultacl.LacksHash(a) && strings.Contains(a.ID.ID, ":") }
-	i := slices.IndexFunc(list, hasPassword)
-	if i < 0 || slices.ContainsFunc(list, canCorrect) {
-		return client.ACL{}, false
+// checkACL refuses an ACL that has a password in place of its hash. ZooKeeper's shell accepts that, so the link only
+// warns, and not in scripts.
+func (sh *shell) checkACL(acl []client.ACL) error {
+	err := defaultacl.CheckWritten(acl)
+	switch {
+	case err == nil:
+	case !sh.link.active:
+		return fmt.Errorf("nothing was changed: %w", err)
+	case sh.mode != script:
+		printWarnings(sh.Stderr, err.Error())
 	}
-	return list[i], true
-}
-
-// warnOfPasswords warns if an ACL has a plain password where the servers expect its hash, because that user then has no
-// access. Scripts get no warning.
-func (sh *shell) warnOfPasswords(list []client.ACL) {
-	for _, a := range list {
-		if !defaultacl.LacksHash(a) || sh.mode == script {
-			continue
-		}
-		user, _, _ := strings.Cut(a.ID.ID, ":")
-		_, _ = fmt.Fprintf(sh.Stderr, "the list needs the hash of %s's password, so %[1]s has no access now; "+
-			"log in with digest:%[1]s:PASSWORD, and use auth::%s\n", user, a.Perms)
-	}
+	return nil
 }
 
 func runAddAuth(ctx context.Context, sh *shell, in *input) (result, error) {

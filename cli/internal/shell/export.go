@@ -23,7 +23,8 @@ type exporter struct {
 	env                        *cluster.Environment
 	quiet, acceptHiddenDigests bool
 	out                        *bufio.Writer
-	nodes                      int // written so far
+	origin                     string // the exported znode, as the servers know it
+	nodes                      int    // written so far
 }
 
 func newExportCommand(env *cluster.Environment) *cobra.Command {
@@ -32,9 +33,12 @@ func newExportCommand(env *cluster.Environment) *cobra.Command {
 		Use:   "export [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Short: "Write a subtree to standard output, as JSON",
 		Long: `Write the data, ACLs and sequence counters of a subtree as JSON, one znode per line,
-parents first. The paths are relative to PATH, so give 'zabkeeper import' that PATH too.
-Ephemeral znodes and /zookeeper are left out. Containers and znodes with a TTL become
-ordinary znodes.
+parents first. The paths are relative to PATH. The first line records PATH, and
+'zabkeeper import' refuses such a file unless it is given a path too.
+
+Ephemeral znodes, /zookeeper and quotas are left out. Containers and znodes with a TTL become
+ordinary znodes. Warnings name them, but ZooKeeper does not tell which znodes are containers
+or have a TTL.
 
 The first line announces the last, which is written only if the export is complete. If you
 may not read a znode, or the servers hide the digests in an ACL from you, the exit status
@@ -61,6 +65,7 @@ func (e *exporter) run(c *cobra.Command, args []string) error {
 		return console.Exit(console.StatusNoServers, err)
 	}
 	defer remote.Close(zk)
+	e.origin = zk.Chroot()
 	e.out = bufio.NewWriter(env.Stdout)
 	defer e.out.Flush() //nolint:errcheck // only a failed export has output left here
 	var denied wording.Paths
@@ -82,7 +87,7 @@ func (e *exporter) run(c *cobra.Command, args []string) error {
 		if e.acceptHiddenDigests {
 			printWarnings(env.Stderr, gaps.Digests)
 		}
-		printWarnings(env.Stderr, gaps.Ephemerals)
+		printWarnings(env.Stderr, gaps.Ephemerals, gaps.Containers, gaps.TTLs, gaps.Quotas)
 		// Print the advice before the count, because scripts expect the count in the last line.
 		if failure == nil {
 			adviseOnRoot(env, c, args)
@@ -94,7 +99,7 @@ func (e *exporter) run(c *cobra.Command, args []string) error {
 
 func (e *exporter) write(n *subtree.Node) error {
 	if e.nodes == 0 {
-		if _, err := fmt.Fprintln(e.out, subtree.FirstLine); err != nil {
+		if _, err := fmt.Fprintln(e.out, subtree.FirstLineOf(e.origin)); err != nil {
 			return err
 		}
 	}
@@ -117,8 +122,7 @@ func (e *exporter) finish(denied *wording.Paths, gaps subtree.Gaps) error {
 	return errors.Join(append(lacks, e.out.Flush())...)
 }
 
-// adviseOnRoot prints the command that would import an exported subtree at its original path, which the file does
-// not record.
+// adviseOnRoot prints the command that would import an exported subtree at its original path.
 func adviseOnRoot(env *cluster.Environment, export *cobra.Command, args []string) {
 	source, err := env.Cluster.Find(cluster.Address(args))
 	if err != nil || source.Chroot == "" {

@@ -43,6 +43,9 @@ func runPut(ctx context.Context, sh *shell, in *input) (result, error) {
 		if o.ACL, err = client.ParseACL(text); err != nil {
 			return result{}, &usageError{err.Error()}
 		}
+		if err := sh.checkACL(o.ACL); err != nil {
+			return result{}, err
+		}
 	}
 	data, err := sh.requiredData(ctx, in)
 	if err != nil {

@@ -170,9 +170,8 @@ func (sh *shell) createOptions(in *input) (o client.CreateOptions, err error) {
 			}
 			return o, &usageError{fmt.Sprintf("%v; if it is part of DATA, put DATA in quotes", err)}
 		}
-		sh.warnOfPasswords(o.ACL)
 	}
-	return o, nil
+	return o, sh.checkACL(o.ACL)
 }
 
 func runCreate(ctx context.Context, sh *shell, in *input) (result, error) {

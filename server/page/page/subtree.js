@@ -34,10 +34,10 @@ export function importButton(card, path, { exists }) {
 
 // The file is the same as that of 'zabkeeper export': a node per line, and a last line only if nothing is missing.
 async function exportFile(path) {
-  const { first_line: first, nodes, last_line: last, denied, warning, digests, ephemerals } = await api('GET', 'subtree', { path })
+  const { first_line: first, nodes, last_line: last, denied, ...gaps } = await api('GET', 'subtree', { path })
   const problems = []
   if (denied.length) problems.push(`Not exported, because you may not read them: ${firstOf(denied)}`)
-  for (const text of [warning, digests, ephemerals]) {
+  for (const text of [gaps.warning, gaps.digests, gaps.ephemerals, gaps.containers, gaps.ttls, gaps.quotas]) {
     if (text) problems.push(`Warning: ${text}`)
   }
   if (!last) problems.push('The file is incomplete, so an import will refuse it')
@@ -52,20 +52,25 @@ const namedMax = 10
 
 const firstOf = paths => paths.slice(0, namedMax).join(', ') + (paths.length > namedMax ? ` and ${paths.length - namedMax} more` : '')
 
-function showChanges(card, path, text, { changes, digest, warnings }, hint) {
-  const cancel = el('button', { type: 'button' }, changes.length ? 'Cancel' : 'Back')
-  const apply = el('button', { type: 'button', className: 'main' }, `Apply ${changes.length === 1 ? '1 change' : changes.length.toLocaleString() + ' changes'}`)
-  const form = el('form', {}, el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, changes.length ? apply : ''),
-    el('p', { className: 'soft' }, changes.length ? 'Nothing has changed yet. Znodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
-    hint && changes.length ? el('p', { className: 'soft' }, hint) : null,
+function showChanges(card, path, text, { changes, counters, quotas, digest, warnings }, hint) {
+  const count = changes.length + (counters?.length ?? 0)
+  const cancel = el('button', { type: 'button' }, count ? 'Cancel' : 'Back')
+  const apply = el('button', { type: 'button', className: 'main' }, `Apply ${count === 1 ? '1 change' : count.toLocaleString() + ' changes'}`)
+  const form = el('form', {}, el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, count ? apply : ''),
+    el('p', { className: 'soft' }, count ? 'Nothing has changed yet. Znodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
+    hint && count ? el('p', { className: 'soft' }, hint) : null,
     ...(warnings ?? []).map(warning => el('p', { className: 'caution', role: 'alert' }, stored(`Warning: ${warning}.`))),
+    ...(quotas ?? []).map(quota => el('p', { className: 'soft' }, stored(`Quota: ${quota}.`))),
+    ...(counters ?? []).map(c => el('section', { className: 'change' },
+      el('h3', {}, stored(c.path), el('span', { className: 'soft' }, 'sequence counter')),
+      el('p', {}, `Raising it by ${c.steps.toLocaleString()} takes ${(2 * c.steps).toLocaleString()} writes.`))),
     ...changes.map(c => el('section', { className: 'change' },
       el('h3', {}, stored(c.path), el('span', { className: 'soft' }, c.create ? ['new', ...c.access ?? []].join(', ') : 'changed')),
       el('pre', { tabIndex: 0, ariaLabel: 'Differences' }, ...difference(lines(c.before), lines(c.after))))))
   const close = () => closeForm(path, form)
   cancel.addEventListener('click', close)
   apply.addEventListener('click', () => write(form, { what: 'subtree', parameters: { path, apply: digest }, body: text, done: close }))
-  openForm(card, path, form, () => changes.length > 0)
+  openForm(card, path, form, () => count > 0)
   cancel.focus()
 }
 

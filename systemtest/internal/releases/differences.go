@@ -33,7 +33,13 @@ func Accepted(kind Kind) (found []Difference) {
 
 // differences has every accepted difference, and is emptied after a release. A change may be listed only if it is invisible to
 // programs, or if users gain by it and the changelog has the upgrade step. Otherwise, fix the code.
-var differences = []Difference{}
+var differences = []Difference{
+	{Script, `^export`, `,"origin":"[^"]*"`, exportsOrigin},
+	{Page, "docs/reference/export.md", `^cat app.json`, exportsOrigin},
+	{Page, "docs/develop/settings-in-git.md", `^zabkeeper diff /app app.json \|\|`, "outside a terminal, diff prints values only with --values"},
+}
+
+const exportsOrigin = "the first line of an export from below the root has its origin"
 
 // Step is an upgrade step of the changelog for Go programs, as an edit of one of the last release's public tests.
 type Step struct{ File, Old, New string }

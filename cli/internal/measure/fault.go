@@ -114,7 +114,11 @@ func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address,
 	if err != nil {
 		return err
 	}
-	answer, err := c.Asker().Operate(ctx, c.Servers[0], command)
+	server := c.Servers[0]
+	if len(c.Servers) > 1 {
+		server = c.LocalFirst(ctx, c.Servers)[0]
+	}
+	answer, err := c.Asker().Operate(ctx, server, command)
 	if err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}
@@ -123,7 +127,7 @@ func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address,
 			answer += "; this command cannot use the login in --auth, so run it on the server's machine"
 		}
 		refusal := strings.TrimPrefix(answer, wording.Refused)
-		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %s", c.Servers[0], refusal))
+		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %s", server, refusal))
 	}
 	_, err = fmt.Fprintln(env.Stdout, answer)
 	return err

@@ -28,6 +28,20 @@ func TestAnEmptyNameStopsExportAndStat(t *testing.T) {
 	}
 }
 
+func TestSetACLOfTheWholeTreeNeedsAFlag(t *testing.T) {
+	at := embedded.Start(t)
+	runAt(t, at, 0, "", asAnna+"create -p /app/secret x auth::cdrwa")
+	for _, address := range []string{at, at + "/app"} {
+		assert.Contains(t, runAt(t, address, console.StatusUsage, "", asAnna+"setAcl -R / world:anyone:cdrwa"), "add --whole-tree")
+		runAt(t, address, console.StatusFailed, "setAcl -R / world:anyone:cdrwa", asAnna+"cli")
+	}
+	assert.Equal(t, "anna:cdrwa", aclOf(t, at, "/app/secret"))
+	runAt(t, at, 0, "", asAnna+"setAcl -R --whole-tree / auth::cdra")
+	assert.Equal(t, "anna:cdra", aclOf(t, at, "/app/secret"))
+	runAt(t, at, 0, "", asAnna+"cli --zkcli setAcl -R / auth::ra")
+	assert.Equal(t, "anna:ra", aclOf(t, at, "/app/secret"))
+}
+
 func TestAFailedCopyOrMoveEndsAScript(t *testing.T) {
 	at := embedded.Start(t)
 	runAt(t, at, 0, "create -p /old/a x\ncreate /saved", "cli")

@@ -28,6 +28,7 @@ func aclCommands() []*command {
 				statFlag(f)
 				versionFlag(f, "ACL")
 				recursiveFlag(f, "R", "also set it on everything below the znode")
+				f.Bool("whole-tree", false, "confirm that -R is meant for the root")
 			}},
 		{name: "addauth", args: "SCHEME AUTH", short: "Log in: digest USER:PASSWORD, or sasl USER:PASSWORD",
 			examples: []string{"digest anna:secret"},
@@ -56,6 +57,9 @@ func runSetACL(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	if err := sh.checkACL(acl); err != nil {
 		return result{}, err
+	}
+	if in.args[0] == "/" && in.bool("recursive") && !in.bool("whole-tree") && !sh.link.active {
+		return result{}, &usageError{"-R / would replace the ACL of every znode; is a variable not set? If you mean it, add --whole-tree"}
 	}
 	var stat client.Stat
 	if in.bool("recursive") {

@@ -38,8 +38,7 @@ type SASL struct {
 	// KeepUnmappedNames says.
 	InheritsLogins bool
 
-	misplaced       Problems // see MisplacedSettings
-	hasRefusedUsers bool     // entries were removed from Users because they are misplaced settings
+	misplaced Problems // see MisplacedSettings
 }
 
 // X509 configures authentication with client certificates.
@@ -50,7 +49,7 @@ type X509 struct {
 
 // Known reports whether the scheme sasl is enabled, so that ACLs may contain its identities.
 func (s *SASL) Known() bool {
-	return s.Enabled || len(s.Users) > 0 || s.hasRefusedUsers || s.JAASFile != "" || s.Keytab != ""
+	return s.Enabled || len(s.Users) > 0 || s.JAASFile != "" || s.Keytab != ""
 }
 
 // superName is the user whose password SuperPassword sets.
@@ -159,22 +158,13 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 	}
 }
 
-// dropOpenSchemes notes the enforced schemes that refuse nobody, and drops them if a real one remains. Otherwise they stay, because
-// no client could be served. It is only for TOML files, because ZooKeeper accepts them.
-func (c *Config) dropOpenSchemes(file string, line func(key string) int) {
+// refuseOpenSchemes reports the enforced schemes that refuse nobody. It is only for TOML files, because ZooKeeper accepts them.
+func (c *Config) refuseOpenSchemes(file string, line func(key string) int, p *Problems) {
 	admitsAll := map[string]string{"ip": "every client has an address", "digest": "any client can make up a password"}
-	strict := slices.DeleteFunc(slices.Clone(c.EnforceAuth), func(scheme string) bool { return admitsAll[scheme] != "" })
-	what := "this scheme keeps no one out, because "
-	if len(strict) > 0 {
-		what = "this scheme does not count as a login, because "
-	}
 	for _, scheme := range c.EnforceAuth {
 		if why := admitsAll[scheme]; why != "" {
-			c.Unmet.add(file, line("enforce_auth"), scheme, what+why, "enforce only sasl or x509")
+			p.add(file, line("enforce_auth"), scheme, "this scheme keeps no one out, because "+why, "enforce only sasl or x509")
 		}
-	}
-	if len(strict) > 0 {
-		c.EnforceAuth = strict
 	}
 }
 

@@ -23,7 +23,7 @@ func TestSampleHasTheDefaults(t *testing.T) {
 	if want := Defaults(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	lines := keyLines(Sample)
+	lines := keyLines(completeSample())
 	for _, s := range got.settings() {
 		if lines[s.key] == 0 {
 			t.Errorf("sample.toml does not contain %s", s.key)
@@ -48,6 +48,8 @@ func TestEverySettingHasAKey(t *testing.T) {
 	// only a zoo.cfg sets the first five
 	reached := map[any]bool{&c.DataLogDir: true, &c.PurgeInterval: true, &c.DynamicFile: true, &c.DynamicText: true, &c.ServerZero: true, &c.Numbered: true}
 	reached[&c.DataSet] = true
+	reached[&c.EnforceAuthSet] = true
+	reached[&c.AccessFileSet] = true
 	reached[&c.SnapshotCountSet] = true
 	reached[&c.SnapshotBytesSet] = true
 	reached[&c.ResultHistoryBytesSet] = true
@@ -59,7 +61,6 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.JoinWithoutTokenSet] = true
 	reached[&c.IgnoredWords] = true
 	reached[&c.Unmet] = true
-	reached[&c.NeedsNamedAuthority] = true
 	reached[&c.SASL.InheritsLogins] = true // only a zoo.cfg sets it
 	reached[&c.SASL.EarlierLogins] = true  // the data directory decides it
 	reached[&c.TextOnly] = true            // only a check sets it

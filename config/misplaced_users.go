@@ -10,12 +10,11 @@ import (
 
 // MisplacedSettings returns a warning for each entry below a header such as [sasl.users] whose name is that of a
 // top-level setting. A setting that is appended to the file ends up there, and would become a user. If the name is
-// "include" or has an underscore, no such user is created, and the warning is in Config.Unmet too.
+// "include" or has an underscore, it is a mistake instead.
 func (s *SASL) MisplacedSettings() Problems { return s.misplaced }
 
-// noteSettingsAmongUsers finds the misplaced settings in one file (see MisplacedSettings). If such a setting must not
-// become a user, it is removed from the decoded values in 'flat'.
-func (c *Config) noteSettingsAmongUsers(file string, flat map[string]any, lines map[string]int) {
+// findSettingsAmongUsers notes the misplaced settings in one file (see MisplacedSettings), and returns those that are mistakes.
+func (c *Config) findSettingsAmongUsers(file string, flat map[string]any, lines map[string]int) (mistakes Problems) {
 	for _, table := range c.settings() {
 		if _, hasFreeKeys := table.field.(*map[string]string); !hasFreeKeys {
 			continue
@@ -33,16 +32,15 @@ func (c *Config) noteSettingsAmongUsers(file string, flat map[string]any, lines 
 			}
 			what := fmt.Sprintf("this setting has no effect below [%s], where it is a user whose password is its value", table.key)
 			fix := moveToTop(name, lines) + "; if you mean a user, write the users as an inline table, as dotted keys, or in a JAAS file"
-			// A real user is very unlikely to have such a name, so do not create one.
+			// A real user is very unlikely to have such a name, and the setting may be a protection, such as access_file.
 			if name == "include" || strings.Contains(name, "_") {
-				what = fmt.Sprintf("this setting has no effect below [%s], and is no user either", table.key)
-				delete(users, name)
-				c.SASL.hasRefusedUsers = c.SASL.hasRefusedUsers || table.key == usersKey
-				c.Unmet.add(file, lines[header+name], name, what, fix) // it may be a protection, such as access_file
+				mistakes.add(file, lines[header+name], name, what, fix)
+			} else {
+				c.SASL.misplaced.add(file, lines[header+name], name, what, fix)
 			}
-			c.SASL.misplaced.add(file, lines[header+name], name, what, fix)
 		}
 	}
+	return mistakes
 }
 
 // isTopLevelText reports whether name is a setting that belongs outside all sections, and whose value is written in

@@ -15,16 +15,17 @@ func TestSettingsAmongUsers(t *testing.T) {
 	for name, c := range map[string]struct {
 		text, included string
 		logins, warned []string
+		refused        string
 	}{
-		"an underscore":    {text: users + "access_file = 'hidden'", logins: []string{"app"}, warned: []string{"access_file"}},
-		"include":          {text: users + "include = 'hidden'", logins: []string{"app"}, warned: []string{"include"}},
-		"a duration":       {text: users + "handshake_timeout = 'hidden'", logins: []string{"app"}, warned: []string{"handshake_timeout"}},
+		"an underscore":    {text: users + "access_file = 'hidden'", refused: "access_file"},
+		"include":          {text: users + "include = 'hidden'", refused: "include"},
+		"a duration":       {text: users + "handshake_timeout = 'hidden'", refused: "handshake_timeout"},
 		"a plausible name": {text: users + "data = 'hidden'", logins: []string{"app", "data"}, warned: []string{"data"}},
-		"the only user":    {text: "enforce_auth = ['sasl']\n[sasl.users]\nhttp_address = 'hidden'", warned: []string{"http_address"}},
-		"an old password":  {text: users + "[sasl.old_passwords]\naccess_file = 'hidden'", logins: []string{"app"}, warned: []string{"access_file"}},
-		"an odd header":    {text: "[ sasl . \"users\" ] # all\r\n'access_file' = 'hidden'\r\n", warned: []string{"access_file"}},
+		"the only user":    {text: "enforce_auth = ['sasl']\n[sasl.users]\nhttp_address = 'hidden'", refused: "http_address"},
+		"an old password":  {text: users + "[sasl.old_passwords]\naccess_file = 'hidden'", refused: "access_file"},
+		"an odd header":    {text: "[ sasl . \"users\" ] # all\r\n'access_file' = 'hidden'\r\n", refused: "access_file"},
 		"an included file": {text: "include = 'more.toml'\n" + users, included: "[sasl.users]\naccess_file = 'hidden'",
-			logins: []string{"app"}, warned: []string{"access_file"}},
+			refused: "access_file"},
 
 		"a section's name": {text: users + "admin = 'pw'", logins: []string{"admin", "app"}},
 		"a number's name":  {text: users + "id = 'pw'", logins: []string{"app", "id"}},
@@ -36,6 +37,11 @@ func TestSettingsAmongUsers(t *testing.T) {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, "server.toml"), []byte(c.text), 0o600))
 			require.NoError(t, os.WriteFile(filepath.Join(dir, "more.toml"), []byte(c.included), 0o600))
 			loaded, err := Load(filepath.Join(dir, "server.toml"))
+			if c.refused != "" {
+				require.ErrorContains(t, err, "move "+c.refused+" above the first [section]")
+				require.NotContains(t, err.Error(), "hidden")
+				return
+			}
 			require.NoError(t, err)
 			require.True(t, loaded.SASL.Known())
 			require.Equal(t, c.logins, slices.Sorted(maps.Keys(loaded.SASL.Passwords())))

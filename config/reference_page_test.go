@@ -76,7 +76,7 @@ func sampleSections() []*sampleSection {
 	var sections []*sampleSection
 	current := &sampleSection{} // the beginning of the file, which the page replaces
 	comment := ""
-	for line := range strings.Lines(string(Sample)) {
+	for line := range strings.Lines(string(completeSample())) {
 		line = strings.TrimSpace(line)
 		switch {
 		case strings.HasPrefix(line, "## "):

@@ -117,7 +117,7 @@ func TestJavasSwitchForRevocationGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestSettingsThatWouldAdmitAnyoneAreNoted(t *testing.T) {
+func TestSettingsThatWouldAdmitAnyoneAreRefused(t *testing.T) {
 	const own = "certificate = 'own.pem'\n"
 	for text, mistake := range map[string]string{
 		"[tls]\nrequired = true\n" + own:                     "tls.trusted",
@@ -136,12 +136,10 @@ func TestSettingsThatWouldAdmitAnyoneAreNoted(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "server.toml")
 		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
-		c, err := Load(file)
-		require.NoError(t, err, text)
-		if mistake == "" {
-			require.Empty(t, c.Unmet, text)
+		if _, err := Load(file); mistake == "" {
+			require.NoError(t, err, text)
 		} else {
-			require.ErrorContains(t, c.Unmet, strconv.Quote(mistake), text)
+			require.ErrorContains(t, err, strconv.Quote(mistake), text)
 		}
 	}
 }

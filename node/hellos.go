@@ -15,10 +15,13 @@ func (n *Node) greet(h *peer.Hello) (replace bool, err error) {
 		}
 	}
 	replace, err = n.engine.Greet(h)
+	isEmpty := n.disk.Identity().ClusterID == [16]byte{}
+	if err == nil && isEmpty && isLeader(h) {
+		err = n.opt.Guard.Inherit(h.Protections)
+	}
 	if err != nil || n.opt.Realms == nil || !n.speaksForCluster(h) {
 		return replace, err
 	}
-	isEmpty := n.disk.Identity().ClusterID == [16]byte{}
 	err = n.opt.Realms.Hear(h.Realms, isEmpty)
 	// If this server has data, it keeps the connection in spite of the error, because the cluster needs this server,
 	// and its provisional Kerberos mode is safe.
@@ -33,7 +36,9 @@ func (n *Node) greet(h *peer.Hello) (replace bool, err error) {
 // have data, and this server must have dialed it. The sender must also be this server's leader, or be listed in this
 // server's node table. Servers that merely connect here, or are not members, must not decide who can log in.
 func (n *Node) speaksForCluster(h *peer.Hello) bool {
-	isLeader := h.ServerAddress == ""
 	isListed := slices.ContainsFunc(n.opt.Members, func(m engine.Member) bool { return m.ID == h.Server })
-	return h.Dialled && h.Cluster != [16]byte{} && (isLeader || isListed)
+	return h.Dialled && h.Cluster != [16]byte{} && (isLeader(h) || isListed)
 }
+
+// isLeader reports whether a hello is the reply of the server that this one is about to follow.
+func isLeader(h *peer.Hello) bool { return h.Dialled && h.ServerAddress == "" }

@@ -4,4 +4,4 @@
 s/^Description=.*/Description=zabkeeper in the place of ZooKeeper/
 s|^(ExecStart=.* serve) .*|\1 --zoocfg /etc/zookeeper/conf/zoo.cfg|
 s/^User=.*/User=zookeeper/
-/^(StateDirectory|LogsDirectory|PrivateTmp|ProtectHome|ProtectSystem)/d
+/^(# The second directory|StateDirectory|LogsDirectory|PrivateTmp|ProtectHome|ProtectSystem)/d

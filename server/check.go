@@ -60,9 +60,6 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 		err = p.refuseZooKeeperData()
 	}
 	if err == nil {
-		err = p.refuseOpenSettings()
-	}
-	if err == nil {
 		err = p.checkAccessRules()
 	}
 	if err == nil {

@@ -45,7 +45,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	mistakes, warnings = encryption.DryRun(ctx, p.Config, p.Table, p.dialledAs())
 	_, adminErr := files.HTTPS(&c.AdminTLS)
 	found, logErr := datadirs.Predict(p.dataDirSettings())
-	for _, err := range []error{loginsErr, files.Apply(&o, t), adminErr, logErr} {
+	for _, err := range []error{loginsErr, files.Apply(&o, t), adminErr, logErr, p.checkStoredProtections()} {
 		if err != nil {
 			add(&mistakes, "", err, "")
 		}

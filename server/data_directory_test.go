@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -12,8 +13,10 @@ import (
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
+	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -105,4 +108,44 @@ func TestMembersNextToTheDataDirectory(t *testing.T) {
 
 	require.NoError(t, p.joinFiles().RememberMembers(1, members[:1]))
 	require.NoError(t, p.whyNoBootstrap())
+}
+
+func TestMembersInADirectoryOfTheirOwn(t *testing.T) {
+	t.Chdir(t.TempDir())
+	members, err := wire.ParseEnsemble("server.1=127.0.0.1:2888:3888;2181\nserver.2=127.0.0.2:2888:3888;2181\n")
+	require.NoError(t, err)
+	p := resolveZooCfg(t, "dataDir=data\n")
+	require.NoError(t, os.Mkdir("data.members", 0o700))
+	require.NoError(t, p.joinFiles().RememberMembers(1, members))
+	require.NoFileExists(t, "data.nodes")
+	require.ErrorContains(t, p.whyNoBootstrap(), filepath.Join("data.members", "joined.nodes")+" lists the cluster")
+
+	require.NoError(t, os.Rename("data.members/joined.nodes", "data.nodes"))
+	require.ErrorContains(t, p.whyNoBootstrap(), "data.nodes lists the cluster", "the file is older than the directory")
+}
+
+func TestRelativeDataBesideTheSettings(t *testing.T) {
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{"server.toml": "data = 'data'", "zoo.cfg": "dataDir=data\nclientPort=2181"})
+	t.Chdir(dir)
+	n, _ := openGuarded(t, Flags{Settings: "server.toml"})
+	_, err := processes.Connect(t, client.Options{Servers: []string{n.ClientAddr().String()}}).Create(t.Context(), "/app", nil, client.CreateOptions{})
+	require.NoError(t, err)
+	require.NoError(t, n.Close())
+
+	t.Chdir(t.TempDir())
+	find := func(f Flags) error {
+		p, err := Resolve(f)
+		require.NoError(t, err)
+		_, err = datadirs.Find(p.dataDirSettings())
+		return err
+	}
+	toml, zooCfg := filepath.Join(dir, "server.toml"), filepath.Join(dir, "zoo.cfg")
+	require.ErrorContains(t, find(Flags{Settings: toml}), "in this working directory it would begin with an empty tree")
+	require.ErrorContains(t, find(Flags{ZooCfg: zooCfg}), "in this working directory it would begin with an empty tree")
+	require.NoError(t, find(Flags{Settings: toml, Data: "data"}))
+
+	require.NoError(t, os.MkdirAll("data/version-2", 0o700))
+	writeFiles(t, "data/version-2", map[string]string{"snapshot.1": "ZKSN"})
+	require.NoError(t, find(Flags{ZooCfg: zooCfg}), "it takes the place of a ZooKeeper")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 	"github.com/zabkeeper/zabkeeper/server/internal/join"
 	"github.com/zabkeeper/zabkeeper/storage/zkfiles"
@@ -51,7 +52,7 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 	case p.namedData() != "":
 		return nil
 	case isNamed && !filepath.IsAbs(c.Data): // an earlier start may have had another working directory
-		return []datadirs.Alternative{{Dir: filepath.Join(filepath.Dir(cmp.Or(p.flags.ZooCfg, p.flags.Settings)), c.Data)}}
+		return []datadirs.Alternative{p.besideSettings()}
 	// A setting that names the default directory does not count as the operator's choice, because the sample settings
 	// name it too.
 	case isNamed && c.Data != config.DefaultData:
@@ -75,11 +76,21 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 			other.Then = datadirs.Continue
 		// The operator may have dropped --config, and with it any protection that those settings provided.
 		case own == withTable && kind == withSettings:
-			other.Then = datadirs.Refuse
+			other.Then, other.Cause = datadirs.Refuse, "without --config"
 		}
 		all = append(all, other)
 	}
 	return all
+}
+
+// besideSettings returns the directory that a relative path would mean if it began at the settings file.
+func (p *Plan) besideSettings() datadirs.Alternative {
+	other := datadirs.Alternative{Dir: filepath.Join(filepath.Dir(cmp.Or(p.flags.ZooCfg, p.flags.Settings)), p.Config.Data)}
+	// With ZooKeeper's data, the server does not begin empty. The start reports the error.
+	if owner, _ := directoriesOf(p.Config).Owner(); owner != replace.ZooKeeper {
+		other.Then, other.Cause = datadirs.Refuse, "in this working directory"
+	}
+	return other
 }
 
 // keepDataDirectory keeps the server in its existing data directory when the operator adds --config, which has a

@@ -55,11 +55,6 @@ func (j *joiner) resolve(ctx context.Context, f Flags, origin Origin) (*Plan, er
 		return p, err
 	}
 	p.keepDataDirectory()
-	if len(p.Config.Unmet) > 0 && (p.Table == nil || p.lacksData()) {
-		if err := p.refuseOpenSettings(); err != nil {
-			return p, err
-		}
-	}
 	switch {
 	case p.Table == nil:
 		return j.join(ctx, p)

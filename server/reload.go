@@ -160,6 +160,7 @@ func (r *reloader) reloadSettings() reload.Result {
 	result := reload.Result{Outcome: reload.OK, Warnings: newWarnings(r.plan.Plan, next, nextPolicy.Rules)}
 	left := findUnapplied(r.plan, next)
 	r.applyPolicy(c, nextPolicy, &result, left)
+	r.applyProtections(next, nextPolicy, &result, left)
 	r.shellFiles.report(&result, left)
 	r.tryKeys(next, &result, left) // last, so that a bad certificate does not delay revoking a password
 	if r.setLogLevel(c.Log.Level) {
@@ -188,6 +189,18 @@ func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *re
 	if len(left.Stale) > 0 {
 		why = cmp.Or(why, "a reload cannot change the logins between servers")
 		failReload(result, fmt.Sprintf("until a restart, the server keeps the old %s, because %s", strings.Join(left.Stale, ", "), why))
+	}
+}
+
+// applyProtections tells the guard of the new settings, and fails the reload if the server would serve no clients after a
+// restart with them.
+func (r *reloader) applyProtections(next *Plan, nextPolicy *policy.Policy, result *reload.Result, left *unappliedChanges) {
+	r.plan.lastSettings.Store(next.Config)
+	r.plan.guard.Reload()
+	if err := next.checkOmissions(r.plan.guard.Due(), nextPolicy.Rules); err != nil {
+		r.log.Error().Msg(err.Error())
+		left.Mistake = true
+		failReload(result, err.Error())
 	}
 }
 

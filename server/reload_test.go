@@ -159,24 +159,23 @@ func TestReloadOfAZooCfg(t *testing.T) {
 }
 
 func TestSettingAmongUsersIsReportedUntilItIsMoved(t *testing.T) {
-	const users, setting = "[sasl.users]\nbob = 'pw'\n", "access_file = 'access.toml'\n"
+	const users, setting = "[sasl.users]\nbob = 'pw'\n", "join = 'secret-1'\n"
 	dir := t.TempDir()
 	p, r := startedWith(t, writeSettings(t, dir, users+setting, "['/a']"), config.Launch{})
 	status := func() string {
 		state := r.state()
 		return fmt.Sprint(state, state.Observations())
 	}
-	require.ErrorContains(t, p.Warnings, "move access_file above")
+	require.ErrorContains(t, p.Warnings, "move join above")
 	require.Contains(t, status(), "stands among the users")
-	require.NotContains(t, status(), "access_file")
+	require.NotContains(t, status(), "join")
 
-	writeSettings(t, dir, setting+users, "['/a']")
-	require.Equal(t, []string{"access_file"}, r.reload().Applied)
+	writeSettings(t, dir, users, "['/a']")
+	require.Equal(t, []string{"sasl.users"}, r.reload().Applied)
 	require.NotContains(t, status(), "stands among the users")
 
-	writeSettings(t, dir, setting+users+"http_address = ':7000'", "['/a']")
-	require.Contains(t, fmt.Sprint(r.reload().Warnings), "move http_address above")
-	require.Contains(t, status(), "stands among the users")
+	writeSettings(t, dir, users+"access_file = 'access.toml'", "['/a']")
+	require.Contains(t, r.reload().Reason, "move access_file above")
 }
 
 func TestReloadWithShellFilesThatWereRun(t *testing.T) {

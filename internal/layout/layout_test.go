@@ -114,6 +114,7 @@ var allowedImports = map[string][]string{
 		"internal/network/socket",
 		"internal/system/product",
 		"internal/protocol/refusal",
+		"internal/security/protection",
 		"internal/security/sasl/peerlogin",
 		"internal/security/sasl/realms",
 		"internal/system/errno",

@@ -86,6 +86,9 @@ func Newest(rec *zab.Recovered) (*zab.Configuration, zxid.Zxid) {
 	return rec.Committed, rec.CommittedAt
 }
 
+// IsUnwritten reports whether a tree has nothing that clients have created or changed.
+func IsUnwritten(state *replica.State) bool { return writtenNodes(state, new(zab.Recovered)) == 0 }
+
 // writtenNodes returns how many znodes clients have created or changed, as far as that is known after a crash.
 func writtenNodes(state *replica.State, rec *zab.Recovered) int {
 	n := ClientNodes(state.Tree)

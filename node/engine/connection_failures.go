@@ -114,10 +114,14 @@ func (e *Engine) Why() string {
 	if e.opt.Self.ID >= roster.HelperNumbers {
 		return problem
 	}
+	refusal := e.whyRefusing()
 	if core.Configuration().AwaitsVoters() && core.Serving() {
-		return joinReasons(e.whyAwaitingVoters(), problem)
+		return joinReasons(refusal, e.whyAwaitingVoters(), problem)
 	}
-	return joinReasons(e.why, e.whyNotCalling(), problem)
+	if refusal != "" && core.Serving() {
+		return refusal
+	}
+	return joinReasons(refusal, e.why, e.whyNotCalling(), problem)
 }
 
 // whyAwaitingVoters says why a restored cluster serves no clients yet. Only its leader knows which servers are missing.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
+	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -38,6 +39,9 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 	e.members.roster.change(func(r *roster.Roster) { verdict, err = r.Greet(hello) })
 	if misconfigured, ok := errors.AsType[*roster.MisconfiguredError](err); ok {
 		e.opt.Fail(misconfigured)
+	}
+	if err != nil {
+		e.stopIfClaimed(hello)
 	}
 	if _, ok := errors.AsType[*roster.StrangerError](err); ok {
 		err = &peer.UnsureError{Err: err}
@@ -144,6 +148,22 @@ func (e *Engine) stopIfOtherCluster(h *peer.Hello) {
 	e.members.roster.use(func(r *roster.Roster) { yields = r.YieldsTo(h.Server, h.Cluster) })
 	if yields {
 		e.opt.Fail(&roster.MisconfiguredError{Err: &roster.RivalError{Server: h.Server}})
+	}
+}
+
+// stopIfClaimed stops this server if it has founded a cluster of its own where another cluster has a member, and no client
+// has written to it yet (rule a-call-stops-only-an-empty-server).
+func (e *Engine) stopIfClaimed(h *roster.Hello) {
+	var claim error
+	e.members.roster.use(func(r *roster.Roster) { claim = r.Claim(h) })
+	if claim == nil {
+		return
+	}
+	e.state.RLock()
+	isEmpty := disk.IsUnwritten(e.state.Current())
+	e.state.RUnlock()
+	if isEmpty {
+		e.opt.Fail(claim)
 	}
 }
 

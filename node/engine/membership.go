@@ -90,14 +90,15 @@ func (m *membership) init(e *Engine) {
 // roster returns the options of the roster.
 func (o *Options) roster() roster.Options {
 	return roster.Options{
-		Self:         o.Self.ID,
-		Table:        o.Replica.Zab.Table,
-		Contacts:     contactsOf(o.Members),
-		TableHash:    o.TableHash,
-		TableDiffers: o.TableDiffers,
-		Joins:        o.Joining,
-		NoBootstrap:  o.NoBootstrap,
-		Open:         o.JoinWithoutToken,
+		Self:           o.Self.ID,
+		Table:          o.Replica.Zab.Table,
+		Contacts:       contactsOf(o.Members),
+		TableHash:      o.TableHash,
+		TableDiffers:   o.TableDiffers,
+		TableRewritten: o.Replica.Zab.TableRewritten,
+		Joins:          o.Joining,
+		NoBootstrap:    o.NoBootstrap,
+		Open:           o.JoinWithoutToken,
 	}
 }
 

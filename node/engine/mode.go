@@ -50,6 +50,9 @@ func servesCopy(mode state.Mode) bool { return mode == state.Hidden || mode == s
 
 // wantedMode returns the mode in which this server should serve clients now.
 func (e *Engine) wantedMode() state.Mode {
+	if e.whyRefusing() != "" {
+		return state.Closed
+	}
 	if e.replica.Core().Configuration().AwaitsVoters() {
 		return state.Closed
 	}
@@ -67,6 +70,14 @@ func (e *Engine) wantedMode() state.Mode {
 		return state.Mirrored
 	}
 	return state.Hidden
+}
+
+// whyRefusing says why this server's settings forbid it to serve clients; "" if they do not (rule omission-opens-nothing).
+func (e *Engine) whyRefusing() string {
+	if e.opt.Refusal == nil {
+		return ""
+	}
+	return e.opt.Refusal()
 }
 
 // canServe reports whether this server is up to date with a leader, and may serve clients. A removed server stops

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
+	"github.com/zabkeeper/zabkeeper/internal/security/protection"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 	"github.com/zabkeeper/zabkeeper/internal/system/product"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -75,6 +76,8 @@ type Hello struct {
 	// Release is the version of the server's source, such as "0.17.0". It is empty before that version. It lets a later
 	// version refuse the releases that it cannot work with.
 	Release string
+	// Protections are those that the server owes its data. The set is empty before 0.18.0.
+	Protections protection.Set
 
 	// Address is the remote address.
 	Address string
@@ -105,7 +108,7 @@ type Hello struct {
 }
 
 // appendHello encodes [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row,
-// proof, progress, votes as of, realms, flags, release].
+// proof, progress, votes as of, realms, flags, release, protections].
 func appendHello(dst []byte, h *Hello) []byte {
 	e := newEncoder(dst)
 	var flags uint64
@@ -118,7 +121,7 @@ func appendHello(dst []byte, h *Hello) []byte {
 	if h.Removed {
 		flags |= flagRemoved
 	}
-	e.array(17)
+	e.array(18)
 	e.uint(helloMagic)
 	e.uint(h.Version)
 	e.bin(h.Cluster[:])
@@ -136,6 +139,7 @@ func appendHello(dst []byte, h *Hello) []byte {
 	e.uint(uint64(h.Realms))
 	e.uint(flags)
 	e.bin([]byte(h.Release))
+	e.uint(uint64(h.Protections))
 	return e.b
 }
 
@@ -185,7 +189,10 @@ func decodeHello(p []byte) (Hello, error) {
 	}
 	if n > 16 {
 		h.Release = string(d.bin())
-		d.skip(n - 17)
+	}
+	if n > 17 {
+		h.Protections = protection.Set(d.uint(255))
+		d.skip(n - 18)
 	}
 	d.end()
 	return h, d.err
@@ -205,6 +212,7 @@ func (t *Transport) hello(p port, refused error) *Hello {
 		Progress:    t.opt.Progress,
 		CallsOnly:   t.opt.CallsOnly,
 		Release:     product.SourceVersion(),
+		Protections: t.opt.Guard.Due(),
 		port:        p,
 	}
 	if t.opt.ProgressNow != nil {

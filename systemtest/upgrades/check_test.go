@@ -113,6 +113,7 @@ func TestCheckNamesNeitherTooLittleNorTooMuch(t *testing.T) {
 		filled := strings.NewReplacer("DIR", dir, "SERVER_PORTS", fmt.Sprint(ports[0], ":", ports[1]), "CLIENT_PORT", fmt.Sprint(ports[2]))
 		require.NoError(t, os.WriteFile(file, []byte(filled.Replace(settings)), 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "myid"), []byte("1"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "access.toml"), []byte("['/a']"), 0o600))
 		s := processes.NewServer(1, dir, processes.Spec{})
 		s.Args, s.Client = []string{old, "serve", flag, file}, fmt.Sprint("127.0.0.1:", ports[2])
 		require.NoError(t, s.Launch())
@@ -126,9 +127,9 @@ func TestCheckNamesNeitherTooLittleNorTooMuch(t *testing.T) {
 	t.Run("a mistake hides no other change", func(t *testing.T) {
 		t.Parallel()
 		said, err := check(t, "--config", "data = 'DIR/data'\nclient_address = '127.0.0.1:CLIENT_PORT'\n"+
-			"enforce_auth = ['digest']\nsasl.users.app = '${P}'")
+			"access_file = 'access.toml'\nsasl.users.app = '${P}'", "access.toml")
 		require.Error(t, err)
-		require.Contains(t, said, "keeps no one out")
+		require.Contains(t, said, "the file has no rules")
 		require.Contains(t, said, "still runs")
 		require.Contains(t, said, "enforce_quota")
 	})

@@ -17,6 +17,9 @@ func requirementFindings(servers []Server) (findings []Finding) {
 		return s.Self == nil || s.Self.Figures == nil || s.Foreign
 	})
 	for _, s := range known {
+		if slices.ContainsFunc(s.observations(), func(o Observation) bool { return o.Code == NoService }) {
+			continue // it admits nobody, perhaps for this very reason
+		}
 		for _, other := range known {
 			missing := missingRequirements(s.Self.Clients, other.Self.Clients)
 			if len(missing) == 0 {

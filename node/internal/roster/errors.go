@@ -28,6 +28,19 @@ func (e *StrangerError) Error() string {
 		e.Server, e.Cluster)
 }
 
+// ClaimedError stops a server whose settings list no other server and whose tree is empty, because a cluster calls it.
+type ClaimedError struct {
+	Server  zxid.ServerID // the caller
+	Cluster [16]byte
+	Self    zxid.ServerID
+}
+
+func (e *ClaimedError) Error() string {
+	return fmt.Sprintf("server %d of cluster %x lists this server as a member, but this server has none of that cluster's data: "+
+		"mount its disk, or start it with --join and --id %d to take a new copy; to begin a new cluster with an empty tree instead, "+
+		"first stop the servers of that cluster, or give this one another data directory and other ports", e.Server, e.Cluster, e.Self)
+}
+
 // RivalError stops a server that has bootstrapped a cluster alone, while another server of its node table belongs to another
 // cluster. Clients have written to this server, because its data directory would otherwise have been set aside.
 type RivalError struct {

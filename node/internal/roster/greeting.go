@@ -170,9 +170,7 @@ func (r *Roster) checkCluster(h *Hello) error {
 	case h.Server >= HelperNumbers:
 		return fmt.Errorf("a command such as 'backup create' still follows cluster %x, which had this address", h.Cluster)
 	case len(r.opt.Table) == 1:
-		return &MisconfiguredError{fmt.Errorf("server %d of cluster %x lists this server as a member, but its data directory "+
-			"is empty: start it with --join to take a new copy from the cluster, or give a new cluster another address",
-			h.Server, h.Cluster)}
+		return &MisconfiguredError{&ClaimedError{Server: h.Server, Cluster: h.Cluster, Self: r.opt.Self}}
 	}
 	return &StrangerError{h.Server, h.Cluster}
 }
@@ -300,6 +298,9 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 	case r.mayFollow(c):
 		pass.Incarnation = c.Incarnation
 	case !c.Follows: // the pass is only for elections
+	case listed != nil && len(c.Proof) == 0 && !c.Removed && r.isOverruled(&c.addresses):
+		return nil, fmt.Errorf("server %d%s, except for a row from before its removal; stop it, or add it with 'zabkeeper node add'",
+			c.Server, NotInTable)
 	case listed != nil && len(c.Proof) == 0 && !c.Removed:
 		return nil, c.wrongAddress()
 	default:
@@ -321,7 +322,22 @@ func (r *Roster) mayFollow(c *caller) bool {
 	if c.Removed { // only an edit of the node table asks for it again (rule removed-server-gets-nothing)
 		return listed && !c.addresses.listedWasInForce
 	}
-	return r.opt.Open || c.holdsPass() || listed
+	return r.opt.Open || c.holdsPass() || listed && !r.isOverruled(&c.addresses)
+}
+
+// isOverruled reports whether the node table's row of a server that is not a member dates from before its removal. Such a row
+// does not ask to add the server (rule removed-server-gets-nothing).
+func (r *Roster) isOverruled(a *addresses) bool {
+	switch {
+	case len(r.inForce) == 0:
+		return false
+	case r.opt.Joins: // its table only lists those that were members when it started
+		return true
+	case r.opt.TableRewritten && a.listedWasInForce: // the file has lost the row since this server read it
+		return true
+	}
+	// The members have followed this very table, so only a command can have removed the server since.
+	return r.opt.TableHash != 0 && r.inForce[0].Table == r.opt.TableHash
 }
 
 // holdsPass reports whether this server has already allowed the caller's data directory to follow.
@@ -350,4 +366,20 @@ func (r *Roster) YieldsTo(id zxid.ServerID, cluster [16]byte) bool {
 		}
 	}
 	return id < r.opt.Self
+}
+
+// Claim returns the error with which this server should stop because of a hello, unless clients have written to it. That is the case
+// if a server of another cluster calls, and this server is still the only member of a cluster that it has founded. Otherwise it
+// returns nil. A restored server has founded nothing, and a command such as a backup may just have outlived its cluster.
+func (r *Roster) Claim(h *Hello) error {
+	if h.Dialled || h.Server >= HelperNumbers || h.empty() || r.cluster == noCluster || h.Cluster == r.cluster || len(r.inForce) != 1 {
+		return nil
+	}
+	cfg := r.inForce[0]
+	alone := len(cfg.Members) == 1 && cfg.Members[0].ID == r.opt.Self
+	founded := r.committedAt.Counter() == 0 && !cfg.AwaitsVoters()
+	if !alone || !founded {
+		return nil
+	}
+	return &MisconfiguredError{&ClaimedError{Server: h.Server, Cluster: h.Cluster, Self: r.opt.Self}}
 }

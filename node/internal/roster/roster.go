@@ -30,6 +30,8 @@ type Options struct {
 	Table     []zab.Member
 	Contacts  []Contact
 	TableHash uint64
+	// TableRewritten is set if the file of the node table is updated when the members change.
+	TableRewritten bool
 	// TableDiffers returns the differences between another server's node table and this one's. A MisconfiguredError stops
 	// this server, even if its cluster exists.
 	TableDiffers func(server zxid.ServerID, text string) error

@@ -14,6 +14,8 @@ type Alternative struct {
 	Dir string
 	// The field Then says what a starting server does if Dir has its data, and its own directory has none.
 	Then Reaction
+	// Cause says why the server does not use Dir, as in "without --config". Only a refusal needs it.
+	Cause string
 }
 
 // Reaction is what a start does about data in an Alternative.
@@ -72,7 +74,7 @@ func (s *search) checkAlternatives() error {
 			// Both have data. The server stays with the one that it has served from.
 			s.warn("%s too, but this server uses %s; %s, or move the other one aside", fact, s.Data, fix)
 		case other.Then == Refuse:
-			return fmt.Errorf("%s, but without --config it would begin with an empty tree in %s; %s", fact, s.Data, fix)
+			return fmt.Errorf("%s, but %s it would begin with an empty tree in %s; %s", fact, other.Cause, s.Data, fix)
 		default:
 			s.caveat("%s, but this server begins without it in %s; if you meant to keep it, %s", fact, s.Data, fix)
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/files/dirowner"
+	"github.com/zabkeeper/zabkeeper/internal/security/protection"
 	"github.com/zabkeeper/zabkeeper/storage/datadir"
 )
 
@@ -43,6 +44,7 @@ var kinds = map[string]kind{
 	"joined.token":    serversData,
 	"listens-at":      serversData,
 	"tables":          serversData,
+	protection.File:   serversData,
 	"unused-line":     serversData,
 	"earlier-reading": serversData, // releases up to 0.16.0 may have left it
 	"earlier-logins":  serversData,

@@ -103,11 +103,6 @@ func (k *Keys) forClients(c *config.Certificates, changes ...func(*certificates.
 		for _, change := range changes {
 			change(o)
 		}
-		if k.Config.NeedsNamedAuthority && c.Trusted == "" {
-			o.CheckClient = func(*x509.Certificate, string) error {
-				return errors.New("the settings name no authority for the certificates of clients; set trusted")
-			}
-		}
 		if !k.Strict {
 			o.Expired = func(err error) {
 				k.Log.Error().Err(err).Msg("clients will refuse TLS until the certificate is replaced")

@@ -55,6 +55,10 @@ func (f Files) Tables() string {
 // TableBeside returns the path of the table that outlasts the loss of the data directory.
 func (f Files) TableBeside() string { return tableFile.pathNextToDataDir(f.Data) }
 
+// DirectoryBeside returns the directory that, if it exists, has the files that outlast the data directory. It is for a server that
+// may not write to the data directory's parent, such as the packaged service.
+func (f Files) DirectoryBeside() string { return filepath.Clean(f.Data) + ".members" }
+
 // CopyTableInside gives the data directory its copy of the table, if it lacks one.
 func (f Files) CopyTableInside() { tableFile.copyInside(f.Data) }
 
@@ -111,8 +115,19 @@ var (
 	tokenFile = storedFile{".token", 0o600} // stored in case the server stops before the cluster has accepted it
 )
 
-func (j storedFile) pathInDataDir(data string) string     { return filepath.Join(data, "joined"+j.suffix) }
-func (j storedFile) pathNextToDataDir(data string) string { return filepath.Clean(data) + j.suffix }
+func (j storedFile) pathInDataDir(data string) string { return filepath.Join(data, "joined"+j.suffix) }
+
+// pathNextToDataDir returns a path in DirectoryBeside, unless there is no such directory, or the file exists outside of it.
+func (j storedFile) pathNextToDataDir(data string) string {
+	plain, dir := filepath.Clean(data)+j.suffix, Files{Data: data}.DirectoryBeside()
+	if _, err := os.Stat(plain); err == nil {
+		return plain
+	}
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+		return plain
+	}
+	return j.pathInDataDir(dir)
+}
 
 // find returns the name of the copy to read.
 func (j storedFile) find(data string) string {

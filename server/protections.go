@@ -1,0 +1,86 @@
+package server
+
+import (
+	"fmt"
+
+	"github.com/rs/zerolog"
+
+	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
+	"github.com/zabkeeper/zabkeeper/internal/security/protection"
+	"github.com/zabkeeper/zabkeeper/migration/replace"
+)
+
+// protectionsOf returns what settings say about required logins and access rules. The rules are nil if there are none.
+func protectionsOf(c *config.Config, rules *access.Rules) (s protection.Settings) {
+	if len(c.EnforceAuth) > 0 {
+		s.Enforced |= protection.Logins
+	} else if c.EnforceAuthSet {
+		s.Waived |= protection.Logins
+	}
+	if rules.Enforced() {
+		s.Enforced |= protection.Rules
+	} else if c.AccessFileSet && c.AccessFile == "" || rules != nil { // rules that are all on trial are no accident either
+		s.Waived |= protection.Rules
+	}
+	return s
+}
+
+func (in input) settingsSource() protection.Source {
+	switch {
+	case in.hasZooCfg():
+		return protection.ZooCfg
+	case in.flags.Settings == "":
+		return protection.NoFile
+	}
+	return protection.TOML
+}
+
+// newGuard returns the guard of a server that has not changed its data directory yet.
+func (p *process) newGuard(log zerolog.Logger) *protection.Guard {
+	started := p.Config
+	p.lastSettings.Store(started)
+	owner, _ := directoriesOf(started).Owner() // the start reports the error
+	_, isUsed := lastVersion(started.Data)
+	return protection.NewGuard(protection.Options{
+		Dir:      started.Data,
+		New:      !isUsed,
+		Succeeds: owner == replace.ZooKeeper,
+		Source:   p.settingsSource(),
+		Log:      log,
+		Settings: func() protection.Settings {
+			// A reload cannot require logins. But it can confirm that a protection is off, which changes nothing else.
+			rules := p.policy.Load().Rules
+			return protection.Settings{
+				Enforced: protectionsOf(started, rules).Enforced,
+				Waived:   protectionsOf(p.lastSettings.Load(), rules).Waived,
+			}
+		},
+	})
+}
+
+// checkOmissions returns an error if a server with these settings would serve no clients, because they omit one of the due
+// protections.
+func (p *Plan) checkOmissions(due protection.Set, rules *access.Rules) error {
+	omitted := protectionsOf(p.Config, rules).Omits(due)
+	if omitted == 0 {
+		return nil
+	}
+	return fmt.Errorf("after a start, the server would serve no clients, because %s", p.settingsSource().Explain(omitted))
+}
+
+// checkStoredProtections is checkOmissions for the protections that the data directory records.
+func (p *Plan) checkStoredProtections() error {
+	if _, isUsed := lastVersion(p.Config.Data); !isUsed {
+		return nil
+	}
+	due, err := protection.Stored(p.Config.Data)
+	if err != nil {
+		return err
+	}
+	rules, err := p.Config.AccessRules()
+	if err != nil {
+		return err
+	}
+	return p.checkOmissions(due, rules)
+}

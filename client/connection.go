@@ -80,6 +80,10 @@ func (c *Client) connectRequest() wire.ConnectRequest {
 		// No other server knows this session, and it owns nothing.
 		connectRequest.SessionID, connectRequest.Password = 0, make([]byte, wire.PasswordBytes)
 	}
+	if connectRequest.SessionID != 0 {
+		// A server with a high minimum may have granted more than the options ask for, and the lease rests on that.
+		connectRequest.TimeoutMs = max(connectRequest.TimeoutMs, int32(c.timeout.Milliseconds()))
+	}
 	return connectRequest
 }
 
@@ -96,6 +100,9 @@ func (c *Client) connect(server string, timeout time.Duration) (*connection, err
 	conn.ioTimeout = silenceMax(conn.timeout)
 	conn.in.Reset(conn)
 	c.mu.Lock()
+	if conn.timeout < c.timeout {
+		c.lease.noteShorterTimeout()
+	}
 	c.sessionID, c.password, c.timeout, c.readOnlySession = reply.SessionID, reply.Password, conn.timeout, reply.ReadOnly
 	c.extensionsAsked, c.extensionsKnown, c.extensions, c.pendingPings = false, false, 0, 0
 	c.gotReply = false

@@ -17,7 +17,8 @@ import (
 // once the leader has answered a later request B, which was sent after the follower must have reported A.
 type lease struct {
 	until     time.Time
-	exchanges []exchange // on this connection, oldest first
+	exchanges []exchange    // on this connection, oldest first
+	shortened chan struct{} // nil unless Client.Lease has returned it
 }
 
 // exchange is a request that the server has answered.
@@ -34,6 +35,14 @@ func reportDelay(timeout time.Duration) time.Duration { return timeout / 4 }
 // begin starts the lease of a new connection. The connect request counts at once, because the leader itself handles it.
 func (l *lease) begin(sent time.Time, timeout time.Duration) {
 	l.until, l.exchanges = sent.Add(timeout), append(l.exchanges[:0], exchange{sent: sent})
+}
+
+// noteShorterTimeout wakes the goroutines that rely on the lease of an earlier connection.
+func (l *lease) noteShorterTimeout() {
+	if l.shortened != nil {
+		close(l.shortened)
+		l.shortened = nil
+	}
 }
 
 // record remembers that the server has just answered a request. It skips requests that closely follow the last recorded one.
@@ -58,8 +67,23 @@ func (l *lease) provenLifetime(sent time.Time, timeout time.Duration) time.Time 
 	return l.until
 }
 
+// Lease returns a time before which the current session cannot expire, or the zero time if there is no session. It sends
+// nothing; Confirm extends the time.
+//
+// The time moves back only if the client reconnects to a server that shortens the session's timeout, as a ZooKeeper with a
+// lower maxSessionTimeout does. That closes the returned channel, and overrules the earlier results of Confirm.
+func (c *Client) Lease() (until time.Time, shortened <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lease.shortened == nil {
+		c.lease.shortened = make(chan struct{})
+	}
+	return c.lease.until, c.lease.shortened
+}
+
 // Confirm asks the leader whether the znode at path exists, and returns a time before which the session cannot expire. So an
 // ephemeral znode of this session exists until then, unless a client deletes it. It returns ErrNoNode if the znode does not exist.
+// ZooKeeper can take that time back; see Lease.
 //
 // The returned time is usually more than half a session timeout away. It is nearer, or even in the past, if the program
 // or the connection has stalled. With ZooKeeper, every call is a transaction.
@@ -80,9 +104,9 @@ func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err
 	if time.Now().Before(leaseEnd) {
 		req := c.newLinearizable(wire.OpExists)
 		req.frame = watchRecord(nil)([]byte(full), req.frame)
-		until, err = c.confirmBy(req, func() error { return c.call(ctx, "confirm", path, req, nil) })
+		p, err := c.confirmBy(req, func() error { return c.call(ctx, "confirm", path, req, nil) })
 		if !errors.Is(err, ErrUnsupported) && (err != nil || time.Now().Before(leaseEnd)) {
-			return c.extendLease(until, err)
+			return c.extendLease(p, err)
 		}
 	}
 	req := c.newRequest(wire.OpMulti)
@@ -99,24 +123,32 @@ func (c *Client) Confirm(ctx context.Context, path string) (until time.Time, err
 	}))
 }
 
-// confirmBy calls the function 'do', which sends req to the leader, and returns until when the reply proves the session
-// to be alive.
-func (c *Client) confirmBy(req *request, do func() error) (time.Time, error) {
-	var until time.Time
-	req.onFinish = func([]byte, error) { until = c.lease.provenLifetime(req.sent, c.timeout) }
-	if err := do(); err != nil {
-		return time.Time{}, err
-	}
-	return until, nil
+// proof says until when a reply proves the session to be alive, as long as the session keeps this timeout.
+type proof struct {
+	until   time.Time
+	timeout time.Duration
 }
 
-func (c *Client) extendLease(until time.Time, err error) (time.Time, error) {
+// confirmBy calls the function 'do', which sends req to the leader, and returns what the reply proves.
+func (c *Client) confirmBy(req *request, do func() error) (proof, error) {
+	var p proof
+	req.onFinish = func([]byte, error) { p = proof{c.lease.provenLifetime(req.sent, c.timeout), c.timeout} }
+	if err := do(); err != nil {
+		return proof{}, err
+	}
+	return p, nil
+}
+
+func (c *Client) extendLease(p proof, err error) (time.Time, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if until.After(c.lease.until) {
-		c.lease.until = until
+	if c.timeout < p.timeout { // the client has reconnected since the reply
+		return c.lease.until, err
 	}
-	return until, err
+	if p.until.After(c.lease.until) {
+		c.lease.until = p.until
+	}
+	return p.until, err
 }
 
 // leaveIfSilent closes the connection if no byte arrives on it for a quarter of the session timeout. It keeps checking

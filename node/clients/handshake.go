@@ -91,6 +91,7 @@ func (c *Conn) attach() worker.State {
 		if refused := c.refuseContinuation(); refused {
 			return c.endInput()
 		}
+		c.attempt.KeepTimeout(c.s.state)
 		c.requestSession()
 	}
 	c.mu.Lock()

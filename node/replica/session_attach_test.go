@@ -24,6 +24,7 @@ func TestStaleAttachIsRefused(t *testing.T) {
 		{name: "it did not know the first", password: 1, seen: created, owner: 2},
 		{name: "the first is in flight", inFlight: true, password: 1, seen: created, owner: 2},
 		{name: "the first has a wrong password", password: 9, seen: created, owner: 3},
+		{name: "it did not know the session, and so not its timeout", password: 9, seen: created - 1, owner: 4},
 		{name: "it is an earlier release", password: 1, seen: 0, owner: 3},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -38,7 +38,7 @@ type deadline struct {
 	lastActive clock.Millis
 	bucket     int64
 	attaches   int       // the number of attaches that are ordered, but not applied
-	lastAttach zxid.Zxid // the last attach that this leader has applied; 0 for none
+	lastAttach zxid.Zxid // the last creation or attach that this leader has applied; 0 for none
 }
 
 func newExpiry(granularity, reportDelay, now clock.Millis) *expiry {

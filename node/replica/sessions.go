@@ -107,6 +107,7 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 	case tree.OpCreateSession, tree.OpAttachSession:
 		if r.expiry != nil {
 			r.expiry.add(res.Session.ID, clock.Millis(res.Session.TimeoutMs), r.now)
+			r.expiry.attached(res.Session.ID, r.state.Zxid) // a follower that lacks this record does not know the timeout
 		}
 		sink.SessionMoved(res.Session.ID, txn.Origin, txn.Request)
 	case tree.OpCloseSession:

@@ -13,6 +13,7 @@ import (
 // Attempt is a connection's attempt to get its session.
 type Attempt struct {
 	wanted      tree.Session // its id is 0 if the client wants a new session
+	askedMs     int32        // the timeout in the connect request
 	mode        state.Mode   // the server's mode when the client was admitted
 	hasReadOnly bool         // the connect request had the optional read-only byte
 
@@ -36,10 +37,25 @@ func (a *Attempt) Begin(req *wire.ConnectRequest, timeoutMs int32, mode state.Mo
 	if len(req.Password) == wire.PasswordBytes {
 		copy(a.wanted.Password[:], req.Password)
 	}
+	a.askedMs = req.TimeoutMs
 	a.mode = mode
 	a.hasReadOnly = req.HasReadOnly
 	timeout := time.Duration(timeoutMs) * time.Millisecond
 	a.waitsUntil.Store(int64(now + min(leaderWaitMax, timeout/4)))
+}
+
+// KeepTimeout raises the wanted timeout to the one that the session has, unless the client has asked for less. Another
+// server with a higher limit may have granted it, and the client relies on it (rule timeouts-never-shrink-unasked).
+// KeepTimeout locks the state.
+func (a *Attempt) KeepTimeout(shared *state.Shared) {
+	if a.wanted.ID == 0 {
+		return
+	}
+	shared.RLock()
+	defer shared.RUnlock()
+	if s, exists := shared.Current().Tree.Session(a.wanted.ID); exists {
+		a.wanted.TimeoutMs = max(a.wanted.TimeoutMs, min(s.TimeoutMs, a.askedMs))
+	}
 }
 
 // Begun reports whether the client has asked for a session.

@@ -122,8 +122,9 @@ type Core struct {
 
 	// penalties counts the consecutive wins after which this server could not lead. Each one doubles its penalty:
 	// until penaltyUntil it neither stands nor vetoes, so that a server with a lower rank can win.
-	penalties    int
-	penaltyUntil clock.Millis
+	penalties     int
+	penaltyUntil  clock.Millis
+	lastAttemptAt clock.Millis // during a penalty: when this server or a peer last tried to lead
 
 	// handedOver is the latest epoch whose leader has transferred leadership; 0 for none. Heartbeats of that leader may
 	// still be in flight and say that it leads. Without this field, the successor would believe them, and follow the
@@ -192,6 +193,7 @@ func (c *Core) LeaderLeft(e zxid.Epoch) { c.handedOver = max(c.handedOver, e) }
 func (c *Core) CallElection() {
 	c.campaignAfter = 0
 	c.failures = 0
+	c.penaltyUntil = 0
 	if c.phase == standingBy {
 		c.becomeProbing(0)
 	}
@@ -206,7 +208,7 @@ func (c *Core) Tick(now clock.Millis) {
 			p.lastMessageAt += gap
 		}
 	}
-	c.maybeExtendPenalty(now)
+	c.adjustPenalty(now)
 	c.now = now
 	c.lastTickAt = now
 	if now >= c.nextHeartbeat {

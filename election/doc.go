@@ -15,9 +15,10 @@
 //
 // # Heartbeats
 //
-// Every server sends heartbeats to all others, whether or not it has a leader (heartbeats.go). A
-// heartbeat has the sender's role, leader and rank, and lists the servers that the sender hears. So
-// each server knows which links work in both directions, and who could lead, before an election begins.
+// Every server sends heartbeats to all others, whether or not it has a leader (heartbeats.go). Only
+// an observer with an established leader sends none to other observers. A heartbeat has the sender's
+// role, leader and rank, and lists the servers that the sender hears. So each server knows which links
+// work in both directions, and who could lead, before an election begins.
 //
 // The rank is the zxid of the last durable record, then the server number. The highest rank has the
 // most recent log, and so has the least to copy before it can lead.

@@ -104,7 +104,14 @@ func (c *Core) Refused(id zxid.ServerID) {
 	c.advance()
 }
 
-// sendHeartbeats sends a heartbeat to every peer. A leader that is not established yet also repeats its
+// sparesHeartbeats reports whether a peer gets no heartbeats from this server, because both are observers
+// (rule observers-ignore-each-other). This server's configuration may be outdated, so it never spares its leader, and
+// spares no peer while it has no established leader.
+func (c *Core) sparesHeartbeats(id zxid.ServerID) bool {
+	return c.local.Role == Observing && c.local.Established && id != c.local.Leader && !c.voter(id)
+}
+
+// sendHeartbeats sends a heartbeat to every peer that needs one. A leader that is not established yet also repeats its
 // announcement (rule quorum-of-supporters).
 func (c *Core) sendHeartbeats() {
 	c.nextHeartbeat = clock.NextBeat(c.now, c.opt.Timing.Heartbeat)
@@ -114,7 +121,7 @@ func (c *Core) sendHeartbeats() {
 			heard = append(heard, id)
 		}
 	}
-	c.broadcast(Message{
+	heartbeat := Message{
 		Kind:        Heartbeat,
 		Role:        c.local.Role,
 		Leader:      c.local.Leader,
@@ -126,7 +133,12 @@ func (c *Core) sendHeartbeats() {
 		Blank:       c.local.Blank,
 		Heard:       heard,
 		Priority:    c.opt.Priority,
-	})
+	}
+	for _, id := range c.local.Peers {
+		if !c.sparesHeartbeats(id) {
+			c.send(id, heartbeat)
+		}
+	}
 	if c.local.Role == Leading && !c.local.Established {
 		c.broadcast(Message{Kind: Coordinator, Round: c.round})
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -143,4 +144,37 @@ func TestARestartedServerIsLinkedAfterOneExchange(t *testing.T) {
 	require.False(t, server.Connected())
 	server.hear(looks(3))
 	require.True(t, server.Connected())
+}
+
+// Rule observers-ignore-each-other. Servers 2 and 3 vote, as far as server 1 knows.
+func TestObserversExchangeNoHeartbeats(t *testing.T) {
+	for name, test := range map[string]struct {
+		local Local
+		want  []zxid.ServerID
+	}{
+		"it observes":                      {Local{Role: Observing, Leader: 2, Established: true}, []zxid.ServerID{2, 3}},
+		"it takes its leader for observer": {Local{Role: Observing, Leader: 4, Established: true}, []zxid.ServerID{2, 3, 4}},
+		"its leader is not established":    {Local{Role: Observing, Leader: 2}, []zxid.ServerID{2, 3, 4, 5}},
+		"it has no leader":                 {Local{}, []zxid.ServerID{2, 3, 4, 5}},
+		"it votes":                         {Local{Role: Following, Leader: 2, Established: true}, []zxid.ServerID{2, 3, 4, 5}},
+	} {
+		server := newVoter(5)
+		test.local.Peers, test.local.Electorates = server.local.Peers, [][]quorum.Voter{{{ID: 2}, {ID: 3}}}
+		server.SetLocal(test.local)
+		server.Ready()
+		server.Tick(server.now + server.opt.Timing.Heartbeat)
+		var got []zxid.ServerID
+		for _, o := range server.Ready().Send {
+			got = append(got, o.To)
+		}
+		require.Equal(t, test.want, got, name)
+	}
+}
+
+// An observer has missed the promotion of server 4.
+func TestObserverFindsALeaderThatItTakesForAnObserver(t *testing.T) {
+	server := newVoter(4)
+	server.change(func(l *Local) { l.Eligible, l.Electorates = false, [][]quorum.Voter{{{ID: 2}, {ID: 3}}} })
+	server.others = []Message{leads(4, 7)}
+	require.Equal(t, "follow 4", server.run(100))
 }

@@ -13,6 +13,8 @@ const (
 	// unusedVetoesMax is the number of unused vetoes at which a peer is suspended. A veto is unused if the peer then
 	// fails to win itself. A single one may be bad luck.
 	unusedVetoesMax = 2
+	// idlePenalties is how long a penalty lasts while no server tries to lead, in units of Timing.PenaltyMin.
+	idlePenalties = 3
 )
 
 // backoff doubles a wait n times, and caps the result at the given limit.
@@ -31,6 +33,7 @@ func (c *Core) penalty(n int) clock.Millis {
 func (c *Core) LeaderFailed() {
 	c.penalties++
 	c.penaltyUntil = c.now + c.penalty(c.penalties)
+	c.lastAttemptAt = c.now
 	c.broadcast(Message{Kind: Withdraw, Round: c.round})
 }
 
@@ -42,12 +45,22 @@ func (c *Core) LeaderEstablished() {
 	c.forgetFollowFailures()
 }
 
-// maybeExtendPenalty extends this server's penalty while another server tries to lead, so that the penalty lasts beyond
-// that attempt and the election that follows it. Without the extension, two servers that cannot lead would take turns,
-// and a third would never win (rule failed-leader-waits).
-func (c *Core) maybeExtendPenalty(now clock.Millis) {
-	if c.now < c.penaltyUntil && c.peerTriesToLead() {
-		c.penaltyUntil = max(c.penaltyUntil, now+c.opt.Timing.PenaltyMin/2+3*c.longestRoundTrip())
+// adjustPenalty fits this server's penalty to its purpose, which is to give other servers a turn
+// (rule failed-leader-waits).
+//
+// While another server tries to lead, the penalty lasts beyond that attempt and the election that follows it. Otherwise
+// two servers that cannot lead would take turns, and a third would never win. If no server uses its turn, the penalty
+// ends early. Otherwise all servers could still be waiting long after a repair.
+func (c *Core) adjustPenalty(now clock.Millis) {
+	if c.now >= c.penaltyUntil {
+		return
+	}
+	unit, election := c.opt.Timing.PenaltyMin, 3*c.longestRoundTrip()
+	if c.peerTriesToLead() {
+		c.lastAttemptAt = now
+		c.penaltyUntil = max(c.penaltyUntil, now+unit/2+election)
+	} else if now-c.lastAttemptAt >= idlePenalties*unit+election {
+		c.penaltyUntil = 0
 	}
 }
 

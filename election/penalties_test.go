@@ -77,8 +77,8 @@ func TestPenaltyEndsUnderAWorkingLeader(t *testing.T) {
 		if followed {
 			server.Followed(2)
 		}
-		if server.run(3000); server.campaigned() != followed {
-			t.Errorf("followed a leader: %t; stood for election within 3 s: %t", followed, server.campaigned())
+		if server.run(2000); server.campaigned() != followed {
+			t.Errorf("followed a leader: %t; stood for election within 2 s: %t", followed, server.campaigned())
 		}
 	}
 }
@@ -150,4 +150,28 @@ func TestAFailureAfterASuccessCostsTheShortestPenalty(t *testing.T) {
 	server.LeaderFailed()
 	server.run(2 * server.opt.Timing.PenaltyMin)
 	require.True(t, server.campaigned())
+}
+
+// Rule failed-leader-waits: a long penalty lasts as long as other servers use the time, and a few seconds more.
+func TestPenaltyEndsIfNoServerTriesToLead(t *testing.T) {
+	server := newVoter(3)
+	for range 10 {
+		server.LeaderFailed()
+	}
+	server.others = []Message{looks(2), leads(3, 0)}
+	server.run(5000)
+	server.others = []Message{looks(2), looks(3)}
+	server.run(2900)
+	require.False(t, server.campaigned())
+	server.run(300)
+	require.True(t, server.campaigned())
+}
+
+func TestCallingAnElectionEndsThePenalty(t *testing.T) {
+	server := newVoter(3)
+	server.LeaderFailed()
+	server.hear(server.others...)
+	require.False(t, server.sends(Election))
+	server.CallElection()
+	require.True(t, server.sends(Election))
 }

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
+
+var repairsFlag = flag.Int("repairs", 12, "how many seeds TestRepairIsFollowedByALeader runs")
 
 // A cluster is several Cores with a network in which each direction of a link can be cut. A
 // simple rule replaces the broadcast: a leader is established while a quorum follows it over
@@ -292,6 +295,29 @@ func TestSecondWinnerGivesUp(t *testing.T) {
 		s := core.Ready().Suggestion
 		if gaveUp := s != nil && s.Follow == 3; gaveUp != test.givesUp {
 			t.Errorf("in epoch %d, another established in %d: suggestion %+v, want to give up: %v", test.own, test.other, s, test.givesUp)
+		}
+	}
+}
+
+// However long a fault has lasted, all servers have a leader a few seconds after the repair.
+func TestRepairIsFollowedByALeader(t *testing.T) {
+	for seed := range uint64(*repairsFlag) {
+		w := newCluster(t, seed, []zxid.Zxid{5, 6, 7, 8, 9}[:3+seed%3]...)
+		electionCuts, leaderCuts := []int{0, 20, 40}[w.random.IntN(3)], []int{30, 100}[w.random.IntN(2)]
+		for i := range w.servers {
+			for j := range w.servers {
+				w.cutElectionPort[[2]int{i, j}] = w.random.IntN(100) < electionCuts
+				w.cutLeaderPort[[2]int{i, j}] = w.random.IntN(100) < leaderCuts
+			}
+		}
+		w.run(90_000 + clock.Millis(w.random.IntN(10_000)))
+		clear(w.cutElectionPort)
+		clear(w.cutLeaderPort)
+		w.run(6000)
+		for i, s := range w.servers {
+			if !s.local.Established {
+				t.Errorf("seed %d: server %d has no leader 6 s after the repair", seed, i+1)
+			}
 		}
 	}
 }

@@ -195,10 +195,10 @@ func peersOf(contacts []roster.Contact) (peers []peer.Peer) {
 }
 
 // rosterSweepEvery is how often the roster looks for servers that have left.
-const rosterSweepEvery = 5 * time.Second
+const rosterSweepEvery = min(5*time.Second, peer.KeepOpenEvery)
 
 // sweepRoster lets the roster forget the servers that have left, when that is due. It also removes what the replica and the
-// statistics have about them, and looks for members that may have moved.
+// statistics have about them, looks for members that may have moved, and keeps silent connections open.
 func (e *Engine) sweepRoster() {
 	if e.lastTick-e.members.sweptAt < rosterSweepEvery {
 		return
@@ -215,6 +215,7 @@ func (e *Engine) sweepRoster() {
 		e.refreshPeers()
 	}
 	e.seekMissing()
+	e.keepConnectionsOpen()
 }
 
 // removedGracePeriod is how long a removed follower still serves its clients. The client that asked for the removal may have sent

@@ -39,6 +39,19 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 	}
 }
 
+// keepConnectionsOpen keeps an observer connected to the other observers, which get no heartbeats from it
+// (rule observers-ignore-each-other).
+func (e *Engine) keepConnectionsOpen() {
+	if e.replica.Core().Voter() {
+		return
+	}
+	for _, p := range e.peers.Peers() {
+		if e.replica.Election().Knows(p.ID) {
+			e.peers.KeepOpen(p.ID)
+		}
+	}
+}
+
 // sendOn picks the messages for the given link from the list, and sends them.
 func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
 	for i := range messages {
@@ -110,6 +123,7 @@ func (noPeers) Dial(zxid.ServerID)                            {}
 func (noPeers) CloseLink(zab.LinkID)                          {}
 func (noPeers) Peers() []peer.Peer                            { return nil }
 func (noPeers) SetPeers([]peer.Peer)                          {}
+func (noPeers) KeepOpen(zxid.ServerID)                        {}
 func (noPeers) Hears(zxid.ServerID) bool                      { return false }
 
 func (noPeers) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, _ io.ReaderAt, _ int64, done func(error)) {

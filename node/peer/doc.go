@@ -31,6 +31,7 @@
 //	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [servers heard from...]]
 //	heartbeat    the same, and since 0.4.0: sent, echo, priority; since 0.7.0: sync time
 //	question     [32, number, bytes] on server_port, since 0.4.0; the reply is [33, number, bytes]
+//	keep open    [34, 0, no bytes] on server_port, from an observer; the receiver skips it
 //	replication  [type, bytes or nil, epoch, counter, originator, leader's epoch, ...]
 //
 // In replication messages, bytes holds a proposal's records, an ack_epoch's configuration, or

@@ -41,6 +41,9 @@ func (t *transport) Hears(id zxid.ServerID) bool {
 	return ok
 }
 
+// KeepOpen does nothing, because silence closes no simulated connection.
+func (t *transport) KeepOpen(zxid.ServerID) {}
+
 func (t *transport) addresses(id zxid.ServerID) []peer.Place {
 	for _, p := range t.peers {
 		if p.ID == id {

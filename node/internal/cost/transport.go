@@ -101,3 +101,5 @@ func (s *server) SendSnapshot(zab.LinkID, zxid.Zxid, io.ReaderAt, int64, func(er
 func (s *server) Peers() []peer.Peer          { return s.peers }
 func (s *server) SetPeers(peers []peer.Peer)  { s.peers = peers }
 func (s *server) Hears(id zxid.ServerID) bool { return servers[id-1].greeted[s.id] }
+
+func (s *server) KeepOpen(zxid.ServerID) {}

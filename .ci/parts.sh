@@ -111,7 +111,7 @@ part_long() {
 part_simulator() {
   export GOGC=off GOMEMLIMIT=1500MiB # nearly all of its heap is garbage
   if ! $full; then
-    go_test -count=1 -timeout 0 -run '^Test(Seeds|Determinism)$' ./node/sim
+    go_test -count=1 -timeout 0 -run '^Test(Seeds|Determinism|Holders)$' ./node/sim
     return
   fi
   go_test -count=1 -timeout 0 -run "^$long_tests\$" ./node/sim

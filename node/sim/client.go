@@ -312,7 +312,11 @@ func (c *client) onConnectResponse(r *wire.Reader) {
 		c.forgetSession()
 		c.w.check.sessionBegins(uint64(a.SessionID))
 	}
-	c.session, c.password, c.hasSession = a.SessionID, a.Password, true
+	if a.SessionID == c.session && a.TimeoutMs < c.timeoutMs {
+		c.w.fail("server %d shortens the timeout of client %d from %d to %d ms (timeouts-never-shrink-unasked)",
+			c.conn.s.id, c.n, c.timeoutMs, a.TimeoutMs)
+	}
+	c.session, c.password, c.timeoutMs, c.hasSession = a.SessionID, a.Password, a.TimeoutMs, true
 	c.w.check.sessionMoved(c, c.w.check.committed.zxid)
 	c.user.begin()
 }

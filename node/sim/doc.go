@@ -18,7 +18,8 @@
 // listen with persistent watches across reconnects, and the checker compares all events that they get with the events
 // of a watcher that is never disconnected. Some are behind a sidecar, whose connections break at any byte. Some have
 // several logins, are subject to ACLs, access rules and quotas, and create containers and znodes with a time to live.
-// Some clusters begin as a copy of a ZooKeeper ensemble, and then take over.
+// In some runs, each server has settings of its own. Some clusters begin as a copy of a ZooKeeper ensemble, and then
+// take over.
 //
 // The faults are these:
 //
@@ -37,4 +38,6 @@
 //     rows; a clone beside its original.
 //   - Leaders: leadership transfers, drains, orderly stops and requested elections; epoch counters that are used up after 300 writes;
 //     breaks aimed at barriers; a leader that renews its epoch while another one leads.
+//   - Long faults: blocked ports, a dead network, a partition or hanging disks for one to three minutes. All servers must have
+//     a leader 8 s after the repair.
 package sim

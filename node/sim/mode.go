@@ -91,7 +91,8 @@ type parameters struct {
 	tenants                          tenants
 	smallDisks                       smallDisks
 	throttle                         clients.Throttle
-	observes                         bool // the last of the first servers is an observer in the first node table
+	settings                         []settings // of each server; nil if all have those of the run
+	observes                         bool       // the last of the first servers is an observer in the first node table
 
 	timing
 }

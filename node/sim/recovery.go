@@ -57,6 +57,9 @@ func (w *World) finish() {
 	if w.err == nil {
 		w.check.checkFinalState(healthy)
 	}
+	if len(healthy) == len(w.servers) {
+		w.maybeRunLongFault(w.randomStream(71))
+	}
 	if w.err == nil && len(healthy) == len(w.servers) {
 		w.maybeStartClone(w.randomStream(86))
 	}
@@ -89,6 +92,11 @@ func (w *World) requireReplies(healthy []*server, probe *probe) {
 
 // awaitServing runs until all healthy servers serve.
 func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
+	return w.awaitServingWith(healthy, r, w.run)
+}
+
+// awaitServingWith is awaitServing with another function that lets some microseconds pass.
+func (w *World) awaitServingWith(healthy []*server, r *rand.Rand, run func(us int64)) bool {
 	for second := range recoverySecondsMax {
 		for _, s := range healthy {
 			if s.damaged {
@@ -105,7 +113,7 @@ func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
 				s.start()
 			}
 		}
-		w.run(1_000_000)
+		run(1_000_000)
 		if w.err != nil {
 			return false
 		}

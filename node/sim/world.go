@@ -118,6 +118,7 @@ func Run(seed uint64, o Options) Result {
 	w.params.replays = w.randomReplays()
 	w.params.smallDisks = w.randomSmallDisks()
 	w.params.observes = w.randomObserver()
+	w.params.settings = w.randomSettings()
 	w.chooseSidecars()
 	w.chooseTenants()
 	w.build()
@@ -212,6 +213,9 @@ func (w *World) newConnectingClient(n int, address string) *client {
 	c.user = c
 	if w.mode != Lasting && !w.params.migrates {
 		c.timeoutMs = []int32{minSessionMs, sessionTimeoutMs, sessionTimeoutMs, 18_000}[w.clientRand.IntN(4)]
+	}
+	if w.params.settings != nil && c.timeoutMs == patientTimeoutMs {
+		c.timeoutMs = longSessionMs
 	}
 	w.sched.after(int64(n)*1000, c.act)
 	w.sched.after(int64(n)*1000, c.ping)

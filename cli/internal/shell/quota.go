@@ -142,7 +142,12 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 			return result{}, err
 		}
 	}
-	if err := sh.client.EnsurePath(ctx, dir+quotaUsage); err != nil {
+	if err := sh.client.EnsurePath(ctx, dir); err != nil {
+		return result{}, err
+	}
+	// ZooKeeper refuses this znode without data. The servers count the usage once both znodes exist.
+	_, err = sh.client.Create(ctx, dir+quotaUsage, []byte("count=0,bytes=0"), client.CreateOptions{})
+	if err != nil && !errors.Is(err, client.ErrNodeExists) {
 		return result{}, err
 	}
 	_, err = sh.client.Create(ctx, dir+quotaLimits, []byte(text), client.CreateOptions{})

@@ -94,10 +94,18 @@ func TestOptionsInStartScriptsAreNamed(t *testing.T) {
 		{"ssl.protocol=TLSv1.3", map[string]string{"bin/zkServer.sh": java + "-Dzookeeper.ssl.protocol=$P"}, 1, 0},
 		{"", map[string]string{"bin/zkServer.sh": java + "-Dzookeeper.admin.enableServer=false -Dzookeeper.superUser=bob"}, 2, 0},
 		{"", map[string]string{"bin/zkServer.sh": java + "-Dzookeeper.log.dir=$D\n  echo \"  -Dzookeeper.ssl.trustStore.location=/a.jks\"\n" +
-			`  ZOO_DATADIR_AUTOCREATE="-Dzookeeper.datadir.autocreate=false"`}, 0, 0},
+			autocreateGuard + `  ZOO_DATADIR_AUTOCREATE="-Dzookeeper.datadir.autocreate=false"`}, 0, 0},
+		{"", map[string]string{"bin/zkServer.sh": java + "\n" + autocreateGuard + autocreateFlag}, 0, 0},
+		{"", map[string]string{"bin/zkServer.sh": java + "\n" + autocreateGuard + "fi\n" + autocreateFlag}, 1, 0},
 	} {
 		c, warnings := loadInstallation(t, test.lines, test.files)
 		require.Len(t, warnings, test.warnings, test.files)
 		require.Len(t, c.Unmet, test.unmet, test.files)
 	}
 }
+
+// These are lines of ZooKeeper 3.10's zkServer.sh.
+const (
+	autocreateGuard = "if [[ -n $ZOO_DATADIR_AUTOCREATE_DISABLE ]]; then\n  if [[ ! -d $ZOO_DATADIR/version-2 ]]; then\n    exit 1\n  fi\n"
+	autocreateFlag  = `  flags=("-Dzookeeper.datadir.autocreate=false" "${flags[@]}")`
+)

@@ -101,9 +101,21 @@ func (e *javaEnvironment) readStartScript(file, fix string) (obeyed []property) 
 	// The original zkServer.sh has options in its help texts, and one that it sets only if a variable asks for it.
 	options := slices.DeleteFunc(apparentOptions(file, text), func(p property) bool {
 		line := strings.TrimSpace(lines[p.line-1])
-		return strings.HasPrefix(line, "echo ") || strings.HasPrefix(line, "ZOO_DATADIR_AUTOCREATE=")
+		return strings.HasPrefix(line, "echo ") || p.key == autocreateOption && isGuardedBy("ZOO_DATADIR_AUTOCREATE_DISABLE", lines[:p.line-1])
 	})
 	return e.noteUnevaluated(options, startScript, "this server does not run this script", fix)
+}
+
+const autocreateOption = "-D" + flagPrefix + "datadir.autocreate"
+
+// isGuardedBy reports whether the line after these is inside an unindented 'if' that tests the variable.
+func isGuardedBy(variable string, before []string) bool {
+	for _, line := range slices.Backward(before) {
+		if strings.HasPrefix(line, "if ") || strings.HasPrefix(line, "fi") || strings.HasPrefix(line, "else") {
+			return strings.Contains(line, variable)
+		}
+	}
+	return false
 }
 
 // restrictsTLSOrLogins reports whether a server without this option would accept more handshakes or clients.

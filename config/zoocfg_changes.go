@@ -11,7 +11,7 @@ import (
 func (c *Config) ChangesFromZooKeeper() (changes []string) {
 	if c.adminUnmentioned && c.Admin.Address == "" {
 		changes = append(changes, "The admin server on port 8080 closes. If monitoring or probes use it, add admin.enableServer=true. "+
-			"ZooKeeper 3.4 has none.")
+			"ZooKeeper 3.4 has none, and in 3.10 it is off already.")
 	}
 	if slices.Equal(c.FourLetterWords, []string{"srvr"}) {
 		changes = append(changes, "Unlike ZooKeeper 3.4, this server answers ruok, mntr and stat only if they are in the whitelist. "+

@@ -81,6 +81,10 @@ func TestZooKeepersMetrics(t *testing.T) {
 		_, text := fetch(t, n, "/metrics")
 		metrics.WriteString(text)
 	}
+	for _, series := range []string{"op_count_create_session_total 1", "op_count_create_total 4", "op_count_get_data_total 1", "op_count_multi_total 0"} {
+		require.Contains(t, metrics.String(), "\n"+series+"\n")
+	}
+	require.Contains(t, metrics.String(), "\nupdatelatency{quantile=\"0.95\"} ")
 	docs, err := os.ReadFile("../docs/reference/metrics.md")
 	require.NoError(t, err)
 	_, missing, _ := strings.Cut(string(docs), "## ZooKeeper's metrics that are missing")

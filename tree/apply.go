@@ -223,6 +223,9 @@ func (t *Tree) remove(c *change, n *znode) {
 	c.cost += n.changeCost()
 	c.recordUndo(t, undo{kind: undoDelete, node: n, pzxid: parent.pzxid()})
 	t.addEvents(c, wire.EventNodeDeleted, n)
+	if n.kind == kindTTL {
+		t.ttlChanges.Deleted++
+	}
 	t.detach(n)
 	t.updateChildrenStat(parent, parent.created(), c.zxid)
 	if !c.undoable {

@@ -36,9 +36,15 @@ func (t *Tree) undoStep(u *undo) {
 	switch u.kind {
 	case undoCreate:
 		t.detach(n)
+		if n.kind == kindTTL {
+			t.ttlChanges.Created--
+		}
 		t.updateChildrenStat(n.parent(), u.created, u.pzxid)
 	case undoDelete:
 		t.attach(n)
+		if n.kind == kindTTL {
+			t.ttlChanges.Deleted--
+		}
 		t.updateChildrenStat(n.parent(), n.parent().created(), u.pzxid)
 	case undoSetData:
 		t.beginChange(n)

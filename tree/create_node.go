@@ -75,6 +75,9 @@ func (t *Tree) addNode(c *change, parent *znode, path, data, rawACL []byte, kind
 	n.acl = t.acls.intern(rawACL).id
 	t.attach(n)
 	t.addEvents(c, wire.EventNodeCreated, n)
+	if kind == kindTTL {
+		t.ttlChanges.Created++
+	}
 	c.cost += n.changeCost()
 	return n
 }

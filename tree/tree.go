@@ -31,8 +31,9 @@ type Tree struct {
 	root         *znode
 	acls         aclTable
 	sessions     map[uint64]*session
-	order        sessionOrder      // the sessions, sorted by id
-	reapable     int               // number of containers and TTL nodes
+	order        sessionOrder // the sessions, sorted by id
+	reapable     int          // number of containers and TTL nodes
+	ttlChanges   TTLChanges
 	quotas       map[string]*quota // by the path that they limit
 	dirtyQuotas  []*quota
 	lastApplied  zxid.Zxid
@@ -113,6 +114,12 @@ func (t *Tree) Digest() uint64 { return t.digest + t.mirror.digestTerm() }
 // Format3 reports whether an operator has turned on data format 3. The format is a property of the cluster, so a
 // restore or a copy does not change it.
 func (t *Tree) Format3() bool { return t.format3 }
+
+// TTLChanges counts the TTL nodes that transactions have created and deleted since the tree was loaded.
+type TTLChanges struct{ Created, Deleted uint64 }
+
+// TTLChanges returns those counts.
+func (t *Tree) TTLChanges() TTLChanges { return t.ttlChanges }
 
 // NodeCount returns the number of nodes, the root and system nodes included.
 func (t *Tree) NodeCount() int { return t.nodes.len() }

@@ -184,6 +184,9 @@ func (c *Conn) answerConnect(s *tree.Session) {
 		c.closeWhenSent()
 		return
 	}
+	if c.attempt.Wanted().ID == 0 {
+		c.stats.NewSession()
+	}
 	c.session.Store(s.ID)
 	c.client.Reader().Session = s.ID
 	c.terms.timeoutMs = s.TimeoutMs

@@ -74,7 +74,7 @@ func (list *measurements) addPercentiles(name string, h latency.Histogram) {
 func inMs(h latency.Histogram) summary {
 	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 	s := summary{h.Count, ms(h.Total), h.Mean(), h.Min.Milliseconds(), h.Max.Milliseconds(), map[float64]float64{}, nil}
-	for _, fraction := range [...]float64{0.5, 0.9, 0.99} {
+	for _, fraction := range [...]float64{0.5, 0.9, 0.95, 0.99} {
 		s.quantiles[fraction] = math.NaN() // as ZooKeeper reports before the first value
 		if h.Count > 0 {
 			s.quantiles[fraction] = ms(h.Quantile(fraction))
@@ -183,6 +183,9 @@ func (m *Monitor) countState(list *measurements) {
 	m.state.Watches.Unlock()
 	list.gauge("ephemerals_count", s.Tree.EphemeralCount())
 	list.gauge("approximate_data_size", s.Tree.DataBytes())
+	ttl := s.Tree.TTLChanges()
+	list.counter("ttl_node_created_count", ttl.Created)
+	list.counter("ttl_node_deleted_count", ttl.Deleted)
 	list.gauge("global_sessions", s.Tree.SessionCount())
 	list.gauge("local_sessions", m.clients.LocalSessionCount())
 	for _, q := range s.Tree.Quotas(func() { m.state.RUnlock(); m.state.RLock() }) {
@@ -239,11 +242,21 @@ func (m *Monitor) countDeclared(list *measurements) {
 	}
 }
 
+func countOperations(list *measurements, operations *counters.Operations) {
+	var total uint64
+	for name, count := range operations.All {
+		list.counter("op_count_"+name, count)
+		total += count
+	}
+	list.counter("op_count_total", total)
+}
+
 func (m *Monitor) countClients(list *measurements) {
 	if m.standIn == nil {
 		m.clients.UpdateCounters()
 	}
 	all := m.clientCounters()
+	countOperations(list, &all.Operations)
 	list.counter("connection_request_count", all.Opened.Load())
 	list.counter("connection_drop_count", all.Ended.Load())
 	list.counter("connection_revalidate_count", all.Renewed.Load())

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	measured "runtime/metrics"
 	"strconv"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -45,7 +46,7 @@ func (c metrics) Collect(out chan<- prometheus.Metric) {
 			valueType = prometheus.CounterValue
 		}
 		out <- prometheus.MustNewConstMetric(desc, valueType, value, keys...)
-		if f.kind != gauge {
+		if f.kind != gauge && !strings.HasSuffix(f.name, "_total") {
 			out <- prometheus.MustNewConstMetric(prometheus.NewDesc(f.name+"_total", help, names, nil),
 				prometheus.CounterValue, value, keys...)
 		}
@@ -65,7 +66,11 @@ func collectMemory(out chan<- prometheus.Metric) {
 	if limit == math.MaxInt64 {
 		limit = -1 // as in Java
 	}
-	for name, value := range map[string]float64{"jvm_memory_bytes_used": float64(used[0].Value.Uint64()), "jvm_memory_bytes_max": limit} {
+	heap := float64(used[0].Value.Uint64())
+	for name, value := range map[string]float64{
+		"jvm_memory_bytes_used": heap, "jvm_memory_bytes_max": limit, // ZooKeeper 3.9
+		"jvm_memory_used_bytes": heap, "jvm_memory_max_bytes": limit, // 3.10
+	} {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, "Memory of this process, which has no JVM.", []string{"area"}, nil),
 			prometheus.GaugeValue, value, "heap")
 	}

@@ -30,6 +30,7 @@ type Counters struct {
 	AccessTrials  atomic.Uint64 // requests and events that dry-run rules (trial = true) would have refused
 	GrowthRefused [usage.Parts]atomic.Uint64
 	Namespaces    Namespaces
+	Operations    Operations
 	Opened        atomic.Uint64 // connections
 	Ended         atomic.Uint64 // connections
 	Renewed       atomic.Uint64 // sessions that continued on a new connection

@@ -32,9 +32,10 @@ type Conn struct {
 	who      *identity.Client
 	latest   Latest
 
-	// These fields count the reads that Report has not yet added to the shared counters.
+	// These fields count the requests that Report has not yet added to the shared counters.
 	readLatency latency.Sum
 	readBytes   counters.Tally
+	operations  counters.OperationTally
 
 	random uint64 // the state of the connection's sequence of random numbers
 
@@ -70,12 +71,21 @@ func (c *Conn) Connect(replyBytes int, now time.Duration) {
 	c.latest.Traffic.addReply(replyBytes, int64(now))
 }
 
+// NewSession counts the creation of a session.
+func (c *Conn) NewSession() { c.operations.Add(wire.OpCreateSession) }
+
 // Request counts a request with a complete header.
 func (c *Conn) Request(payload []byte) {
 	op := pipeline.OpOf(payload)
 	size := wire.FrameHeaderBytes + len(payload)
 	c.latest.Traffic.Received++
 	c.latest.Traffic.BytesReceived += uint64(size)
+	if op == wire.OpLinearizable {
+		r := wire.NewReader(payload[wire.RequestHeaderBytes:])
+		c.operations.Add(wire.OpCode(r.Int()))
+	} else {
+		c.operations.Add(op)
+	}
 	sampled := c.shouldSample(requestWeight + size)
 	if op == wire.OpPing {
 		return
@@ -125,13 +135,14 @@ func (c *Conn) Events(count, bytes int) {
 	c.latest.Traffic.BytesSent += uint64(bytes)
 }
 
-// Report adds the connection's reads to the shared counters.
+// Report adds the connection's requests to the shared counters.
 func (c *Conn) Report() {
 	if c.readLatency.Count > 0 {
 		c.counters.Reads.Merge(c.readLatency)
 		c.readLatency = latency.Sum{}
 	}
 	c.readBytes.Flush()
+	c.operations.Flush(&c.counters.Operations)
 }
 
 // shouldSample decides whether a frame of this weight is in the sample. It runs for every frame.

@@ -37,6 +37,7 @@ func TestChild(t *testing.T) {
 	if line == "" {
 		t.Skip("it runs only as the child of another test")
 	}
+	pretendServiceRecord()
 	os.Exit(Execute(strings.Split(line, "\t"), os.Stdin, os.Stdout, os.Stderr))
 }
 

@@ -6,14 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
-	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -38,9 +35,7 @@ type Client struct {
 	watchGate  chan struct{}     // a mutex for changes of persistent watches
 	onState    func(StateChange) // Options.OnState
 	hasOnState bool              // the program has set OnState
-	servers    []string          // in the order they are tried
-
-	rotations map[string]*resolver.Rotation // for each server, which of its DNS addresses to try next
+	servers    serverList
 
 	requests   sync.Pool   // finished requests, for reuse
 	chrootSeen atomic.Bool // the chroot has existed
@@ -115,7 +110,6 @@ func newClient(o Options) (*Client, error) {
 	c := &Client{
 		opt:           o,
 		onState:       o.OnState,
-		servers:       slices.Clone(o.Servers),
 		timeout:       o.SessionTimeout,
 		hasReplyLimit: hasReplyLimit,
 		hasOnState:    hasOnState,
@@ -132,20 +126,16 @@ func newClient(o Options) (*Client, error) {
 	if o.Digest != nil {
 		c.credentials = []credential{{"digest", []byte(o.Digest.User + ":" + o.Digest.Password)}}
 	}
-	c.rotations = map[string]*resolver.Rotation{}
-	for _, server := range c.servers {
-		c.rotations[server] = new(resolver.Rotation)
-	}
 	c.watches.init(o.WatchEventsMax)
-	rand.Shuffle(len(c.servers), func(i, j int) { c.servers[i], c.servers[j] = c.servers[j], c.servers[i] })
-	if !hasDialer {
-		resolver.Prefetch(o.Servers...) // a failover must not wait for a first lookup
-	}
+	c.servers.init(o.Servers, !hasDialer)
 	return c, nil
 }
 
 // start returns c when it has its first connection.
 func (c *Client) start(ctx context.Context) (_ *Client, err error) {
+	if err := c.servers.lookUp(ctx); err != nil {
+		return nil, fmt.Errorf("connect to %v: %w", c.opt.Servers, err)
+	}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	go c.run()
 	select {

@@ -149,7 +149,7 @@ func (c *Client) open(server string, connectRequest *wire.ConnectRequest, timeou
 // dial calls Options.Dialer. The context tells DefaultDialer which of the name's DNS addresses to try first, so that
 // successive attempts rotate through them.
 func (c *Client) dial(ctx context.Context, network, server string) (net.Conn, error) {
-	return c.opt.Dialer(resolver.WithRotation(ctx, c.rotations[server]), network, server)
+	return c.opt.Dialer(resolver.WithRotation(ctx, c.servers.rotation(server)), network, server)
 }
 
 func (c *Client) handshake(conn *connection, connectRequest *wire.ConnectRequest) (*wire.ConnectResponse, error) {

@@ -158,7 +158,7 @@ func (c *Client) leaveIfSilent() (stop func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	conn := c.conn
-	if conn == nil || len(c.servers) == 1 && !c.rotations[conn.server].HasSeveral() {
+	if conn == nil || len(c.servers.all()) == 1 && !c.servers.rotation(conn.server).HasSeveral() {
 		return func() {}
 	}
 	limit := conn.timeout / 4

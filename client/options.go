@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -26,7 +27,9 @@ const DefaultSessionTimeout = 10 * time.Second
 type Options struct {
 	// Servers are host:port addresses, tried in random order. An element may also be a
 	// connect string as in ZooKeeper: "host:port,host:port/chroot". If a name has several
-	// addresses, each attempt to connect begins with the next one.
+	// addresses, each attempt to connect begins with the next one. With
+	// "dns-srv://name", the servers are the targets of that name's SRV records, which the
+	// client looks up again whenever it has lost its connection.
 	Servers []string
 	// Chroot is prepended to every path. ParseConnectString extracts it.
 	Chroot string
@@ -109,11 +112,16 @@ type Digest struct {
 type Dialer = func(ctx context.Context, network, address string) (net.Conn, error)
 
 // ParseConnectString splits "host:port,host:port/chroot". The port defaults to
-// DefaultPort. IPv6 addresses need brackets.
+// DefaultPort. IPv6 addresses need brackets. For "dns-srv://name/chroot", the
+// only server is "dns-srv://name", which Dial looks up.
 func ParseConnectString(s string) (servers []string, chroot string, err error) {
-	hosts := s
-	if i := strings.IndexByte(s, '/'); i >= 0 {
-		hosts, chroot = s[:i], s[i:]
+	hosts, chroot := connectstring.Split(s)
+	if name, ok := connectstring.ServiceName(hosts); ok {
+		if name == "" || strings.ContainsAny(name, ",: ") {
+			return nil, "", fmt.Errorf("%w: %q needs one name, without a port; want dns-srv://name[/chroot]", ErrOptions, hosts)
+		}
+		chroot, err = cleanChroot(chroot)
+		return []string{hosts}, chroot, err
 	}
 	for h := range strings.SplitSeq(hosts, ",") {
 		if h = strings.TrimSpace(h); h == "" {
@@ -149,11 +157,11 @@ func cleanChroot(chroot string) (string, error) {
 func (o *Options) splitServers() error {
 	var all []string
 	for _, s := range o.Servers {
-		hosts, _, hasChroot := strings.Cut(s, "/")
+		hosts, _, hasChroot := strings.Cut(s, "/") // the slashes of dns-srv:// count too, so that it is parsed
 		_, port, err := net.SplitHostPort(hosts)
 		isList := strings.Contains(hosts, ",")
 		isAddress := err == nil && !hasChroot && !strings.Contains(s, " ")
-		isForDialer := o.Dialer != nil && port == "" // such as the path of a Unix socket
+		isForDialer := o.Dialer != nil && port == "" && !isService(s) // such as the path of a Unix socket
 		if !isList && (isAddress || isForDialer) {
 			all = append(all, s)
 			continue
@@ -166,6 +174,9 @@ func (o *Options) splitServers() error {
 			return fmt.Errorf("%w: two chroots, %s and %s", ErrOptions, o.Chroot, chroot)
 		}
 		all, o.Chroot = append(all, servers...), cmp.Or(chroot, o.Chroot)
+	}
+	if len(all) > 1 && slices.ContainsFunc(all, isService) {
+		return fmt.Errorf("%w: dns-srv:// cannot be combined with other servers", ErrOptions)
 	}
 	o.Servers = all
 	return nil

@@ -22,7 +22,7 @@ func (c *Client) findWritableServer(conn *connection, broken <-chan struct{}) {
 		case <-broken:
 			return
 		}
-		for _, server := range c.servers {
+		for _, server := range c.servers.all() {
 			if c.isWritable(server, max(connectTimeoutMin, pause)) {
 				c.mu.Lock()
 				c.writableServer = server
@@ -38,7 +38,7 @@ func (c *Client) findWritableServer(conn *connection, broken <-chan struct{}) {
 func (c *Client) isWritable(server string, timeout time.Duration) bool {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
-	c.rotations[server].Advance()
+	c.servers.rotation(server).Advance()
 	reply, err := Ask(ctx, c.dial, server, "isro")
 	return err == nil && strings.HasPrefix(reply, "rw")
 }
@@ -52,7 +52,8 @@ func (c *Client) nextServer(attempt int) string {
 		c.writableServer = ""
 		return s
 	}
-	server := c.servers[attempt%len(c.servers)]
-	c.rotations[server].Advance()
+	all := c.servers.all()
+	server := all[attempt%len(all)]
+	c.servers.rotation(server).Advance()
 	return server
 }

@@ -27,10 +27,10 @@ func (c *Client) run() {
 	defer func() { stopLogging() }()
 	var connectTimeouts connectTimeouts
 	for attempt, failures := 0, 0; ; attempt++ {
-		server := c.nextServer(attempt)
-		started, limit := time.Now(), connectTimeouts.limit(c.SessionTimeout(), len(c.servers))
+		server, servers := c.nextServer(attempt), len(c.servers.all())
+		started, limit := time.Now(), connectTimeouts.limit(c.SessionTimeout(), servers)
 		conn, err := c.connect(server, limit)
-		connectTimeouts.record(time.Since(started), limit, err, len(c.servers))
+		connectTimeouts.record(time.Since(started), limit, err, servers)
 		if err == nil {
 			stopLogging()
 			err = c.serve(conn)
@@ -39,7 +39,7 @@ func (c *Client) run() {
 			case time.Since(started) >= stableTime:
 				failures = -1
 			case c.gotReply:
-				failures %= len(c.servers) // the connection was brief but useful, so the backoff starts over
+				failures %= servers // the connection was brief but useful, so the backoff starts over
 			}
 		} else if errors.Is(err, ErrNotServing) && c.sessionIsGone(&disconnected, server, limit) {
 			err = fmt.Errorf("%s has older data than the session has seen: %w", server, errortext.InWords(ErrSessionExpired))
@@ -49,9 +49,10 @@ func (c *Client) run() {
 			return
 		}
 		c.setState(StateConnecting, server, err)
+		c.servers.refresh(c.ctx)
 		failures++
-		if failures > 0 && failures%len(c.servers) == 0 {
-			c.pause(failures / len(c.servers))
+		if failures > 0 && failures%servers == 0 {
+			c.pause(failures / servers)
 		}
 	}
 }

@@ -93,7 +93,9 @@ func addEncryption(o *client.Options, v envvars.Values, job envvars.Job) error {
 	}
 	o.Dialer = manager.Dial
 	// Resolve the names ahead of time. The client does that itself only if no Dialer is set.
-	resolver.Prefetch(o.Servers...)
+	if _, isService := connectstring.ServiceName(o.Servers[0]); !isService {
+		resolver.Prefetch(o.Servers...)
+	}
 	return nil
 }
 

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
 var (
@@ -16,6 +18,9 @@ var (
 func NamesServer(arg string) bool {
 	if IsPath(arg) {
 		return false
+	}
+	if _, isService := connectstring.ServiceName(arg); isService {
+		return true
 	}
 	first, _, several := strings.Cut(arg, ",")
 	host, _, _ := strings.Cut(first, "/")

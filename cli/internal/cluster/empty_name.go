@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/internal/settings/envvars"
 )
 
@@ -38,7 +39,7 @@ func (f *Flags) emptyName(address string, p profile) error {
 		}
 		return nil
 	}
-	if hosts, chroot, _ := strings.Cut(given, "/"); chroot == "" && f.AcceptsRootChroot {
+	if hosts, chroot := connectstring.Split(given); chroot == "/" && f.AcceptsRootChroot {
 		given = hosts
 	}
 	return flagcheck.EmptyInAddress(given)
@@ -53,8 +54,8 @@ func (f *Flags) EmptyNameInPath(address string) error {
 	if err != nil {
 		return nil // Find reports it
 	}
-	_, chroot, _ := strings.Cut(cmp.Or(address, f.server, p.Servers, envvars.Read().Servers), "/")
-	return flagcheck.EmptyInPath("/" + chroot)
+	_, chroot := connectstring.Split(cmp.Or(address, f.server, p.Servers, envvars.Read().Servers))
+	return flagcheck.EmptyInPath(cmp.Or(chroot, "/"))
 }
 
 func hasEmptyPassword(auth string) bool {

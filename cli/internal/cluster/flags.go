@@ -8,6 +8,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/internal/settings/envvars"
@@ -247,7 +249,7 @@ func inheritedServers(r request) (string, error) {
 	}
 	servers := envvars.Read().Servers
 	if r.toOperate && envvars.ServersArePassedOn() {
-		servers, _, _ = strings.Cut(servers, "/")
+		servers, _ = connectstring.Split(servers)
 	}
 	return servers, nil
 }
@@ -346,8 +348,9 @@ func (f *Flags) DropInheritedTLS() bool {
 
 // parse reads a connect string, and explains common mistakes in it.
 func parse(address string) (servers []string, chroot string, err error) {
-	hosts, _, _ := strings.Cut(address, "/")
-	if strings.Contains(address, "://") {
+	hosts, _ := connectstring.Split(address)
+	name, isService := connectstring.ServiceName(hosts)
+	if strings.Contains(address, "://") && !isService {
 		return nil, "", fmt.Errorf("%q is a URL; give HOST:PORT", address)
 	}
 	if _, err := strconv.Atoi(hosts); err == nil {
@@ -355,9 +358,16 @@ func parse(address string) (servers []string, chroot string, err error) {
 	}
 	servers, chroot, err = client.ParseConnectString(connectstring.Normalize(address))
 	if err != nil {
-		err = errors.New(strings.TrimPrefix(err.Error(), client.ErrOptions.Error()+": "))
+		return nil, "", errors.New(strings.TrimPrefix(err.Error(), client.ErrOptions.Error()+": "))
 	}
-	return servers, chroot, err
+	if isService { // most commands ask each server by itself
+		ctx, cancel := context.WithTimeout(context.Background(), ConnectTime)
+		defer cancel()
+		if servers, err = resolver.LookupService(ctx, name); err != nil {
+			return nil, "", console.Exit(console.StatusNoServers, err)
+		}
+	}
+	return servers, chroot, nil
 }
 
 func splitAuth(auth string) (scheme, credentials string, err error) {

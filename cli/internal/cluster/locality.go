@@ -12,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/network/loopback"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
 // This file decides which server of a named cluster is this machine's. The file local_server.go finds the server for a
@@ -59,8 +60,8 @@ func (f *Flags) FindLocal(ctx context.Context, args []string) (_ *Cluster, chose
 
 func withoutChroots(addresses []string) (hosts []string) {
 	for _, a := range addresses {
-		if !strings.Contains(a, "://") { // parse explains that mistake
-			a, _, _ = strings.Cut(a, "/")
+		if _, isService := connectstring.ServiceName(a); isService || !strings.Contains(a, "://") { // parse explains a URL
+			a, _ = connectstring.Split(a)
 		}
 		if a != "" {
 			hosts = append(hosts, a)

@@ -27,7 +27,10 @@ func EmptyInAddress(address string) error {
 	if address == "" {
 		return Empty("the address of the servers")
 	}
-	hosts, _, _ := strings.Cut(connectstring.Normalize(address), "/")
+	hosts, chroot := connectstring.Split(connectstring.Normalize(address))
+	if name, isService := connectstring.ServiceName(hosts); isService {
+		return EmptyInPath(name + chroot)
+	}
 	for server := range strings.SplitSeq(hosts, ",") {
 		host, port, err := net.SplitHostPort(server)
 		switch {

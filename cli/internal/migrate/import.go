@@ -23,6 +23,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/storage/zkfiles"
 )
@@ -160,7 +161,7 @@ func (im *importer) run(c *cobra.Command, args []string) error {
 	if err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}
-	if target.Chroot == "" && !strings.Contains(address, "/") {
+	if _, path := connectstring.Split(address); target.Chroot == "" && path == "" {
 		file := allArgs[:len(allArgs)-len(args)]
 		im.CheckOrigin = func(origin string) error { return askForTarget(c, file, cluster.Address(args), origin) }
 	}
@@ -211,7 +212,7 @@ func (im *importer) hasLogin(ctx context.Context, target *cluster.Cluster) bool 
 // namesSubtree reports whether an address has a path. A chroot from the environment or from clusters.toml does not count
 // for --prune, because that is the root of what its user sees.
 func namesSubtree(address string) bool {
-	_, path, _ := strings.Cut(address, "/")
+	_, path := connectstring.Split(address)
 	return strings.Trim(path, "/") != ""
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
 // ZooKeeperFlags translates the flags of ZooKeeper's shell, which have one dash, for 'zabkeeper cli' and for a link
@@ -88,7 +89,10 @@ func detachValue(word string) []string {
 
 // serverFlags returns the flags for the link's -server. It rewrites the addresses that only Java understands.
 func serverFlags(connectString string) (flags []string) {
-	hosts, _, _ := strings.Cut(connectString, "/")
+	hosts, _ := connectstring.Split(connectString)
+	if _, isService := connectstring.ServiceName(hosts); isService {
+		return []string{"--server", connectString}
+	}
 	addresses := strings.Split(hosts, ",")
 	for i, address := range addresses {
 		last := strings.LastIndexByte(address, ':')

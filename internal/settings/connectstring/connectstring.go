@@ -12,9 +12,24 @@ import (
 	"unicode"
 )
 
+// servicePrefix begins a connect string whose servers are the targets of a name's SRV records, as in ZooKeeper 3.10.
+const servicePrefix = "dns-srv://"
+
+// ServiceName returns the name in hosts of the form dns-srv://NAME.
+func ServiceName(hosts string) (name string, ok bool) { return strings.CutPrefix(hosts, servicePrefix) }
+
+// Split separates the hosts from the chroot, which begins with its slash, or is empty.
+func Split(s string) (hosts, chroot string) {
+	rest, _ := ServiceName(s)
+	if slash := strings.IndexByte(rest, '/'); slash >= 0 {
+		chroot = rest[slash:]
+	}
+	return strings.TrimSuffix(s, chroot), chroot
+}
+
 // Normalize separates the hosts with commas. People also write spaces, semicolons or quotes into variables and files.
 func Normalize(s string) string {
-	hosts, _, _ := strings.Cut(s, "/")
+	hosts, _ := Split(s)
 	return strings.Join(strings.FieldsFunc(hosts, isSeparator), ",") + s[len(hosts):]
 }
 

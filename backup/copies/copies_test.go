@@ -2,6 +2,7 @@ package copies
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,8 +30,56 @@ type ledger struct {
 	records []record.Record
 	changes []stamp
 	clock   int64
+	// views has what clients could see after each step.
+	views []view
 	// identifies is set if its leaders give their epochs ids.
 	identifies bool
+}
+
+// view is a model of the lasting znodes, which shares no code with the tree or its survey.
+type view struct {
+	znodes  map[string]znode
+	numbers int // the next sequence number below the root, which is the parent of all znodes
+}
+
+type znode struct {
+	created, written stamp
+	acl              int64 // the time of its last setACL, which makes each ACL unique
+	aclVersion       int
+}
+
+// after returns the view after a step that succeeds.
+func (v view) after(verb, path string, at stamp) view {
+	next := view{map[string]znode{}, v.numbers}
+	maps.Copy(next.znodes, v.znodes)
+	n := v.znodes[path]
+	switch verb {
+	case "enqueue":
+		path = fmt.Sprintf("%s%010d", path, v.numbers)
+		fallthrough
+	case "create", "persist":
+		next.znodes[path] = znode{created: at, written: at}
+		next.numbers++
+	case "lock":
+		next.numbers++
+	case "set":
+		n.written = at
+		next.znodes[path] = n
+	case "acl":
+		n.acl = at.ms
+		n.aclVersion++
+		next.znodes[path] = n
+	case "delete":
+		delete(next.znodes, path)
+	}
+	return next
+}
+
+func (l ledger) view() view {
+	if len(l.views) == 0 {
+		return view{}
+	}
+	return l.views[len(l.views)-1]
 }
 
 // session is that of all clients. It begins with the first transaction.
@@ -113,6 +162,7 @@ func (l ledger) then(step string) ledger {
 	}
 	l.name += ", " + step
 	l = l.with(l.last().Zxid+1, record.Transaction, tree.AppendTransaction(nil, &txn))
+	l.views = append(slices.Clip(l.views), l.view().after(verb, path, stamp{l.last().Zxid, l.clock}))
 	if isChange {
 		l.changes = append(slices.Clip(l.changes), stamp{l.last().Zxid, l.clock})
 	}
@@ -204,6 +254,9 @@ func checkAllPairs(t *testing.T, identifies bool) {
 		clock := int64(i+2) * 1_000_000
 		ledgers = append(ledgers, prefixes(first.elect(clock), "expire", "delete /c", "set /a", "acl /a", "set /a")...)
 		ledgers = append(ledgers, prefixes(first.elect(clock+1000), "acl /a", "create /e", "expire", "set /a", "delete /e")...)
+		// One history only uses up a sequence number. The other has the same znodes, and a later zxid in them.
+		ledgers = append(ledgers, first.elect(clock+2000).then("create /job").then("delete /job"))
+		ledgers = append(ledgers, first.elect(clock+3000).elect(clock+4000).then("expire"))
 	}
 	type copy struct {
 		ledger
@@ -247,13 +300,8 @@ func checkAllPairs(t *testing.T, identifies bool) {
 // hasEffectOf reports whether two histories differ only by writes that leave the same znodes behind, such as two deletions of
 // the same znode.
 func (l ledger) hasEffectOf(other ledger) bool {
-	want := surveyOf(other.state().Tree).content
-	for n := len(l.records); n > 0; n-- {
-		if surveyOf(ledger{records: l.records[:n]}.state().Tree).content == want {
-			return true
-		}
-	}
-	return false
+	want := other.view()
+	return slices.ContainsFunc(l.views, func(v view) bool { return v.numbers == want.numbers && maps.Equal(v.znodes, want.znodes) })
 }
 
 // The vectors are equal up to the change, and the log has turned over.
@@ -280,13 +328,13 @@ func TestLogOutweighsTheID(t *testing.T) {
 }
 
 func TestEqualZnodesWithLowerSequenceNumbers(t *testing.T) {
-	for identifies, want := range map[bool]lineage.Verdict{true: lineage.No, false: lineage.Unknown} {
+	for _, identifies := range []bool{true, false} {
 		older := beginLedger(identifies).then("lock /lock")
 		ask := func(newer ledger) lineage.Verdict {
 			mark := newer.examine(t, "", asSnapshot, nil).LastChange
 			return older.examine(t, "", asSnapshot, []Mark{mark}).Answers[0].Verdict
 		}
-		require.Equal(t, want, ask(older.then("create /job").then("delete /job")))
+		require.Equal(t, lineage.No, ask(older.then("create /job").then("delete /job")))
 		require.Equal(t, lineage.Yes, ask(older.then("expire")))
 	}
 }
@@ -327,4 +375,10 @@ func TestDamagedMarkIsRefused(t *testing.T) {
 		_, err = ParseMark(text[:i] + string(text[i]^1) + text[i+1:])
 		require.Error(t, err, "changed at %d", i)
 	}
+}
+
+// The marks of 0.17.0 have a checksum without sequence numbers, and one more field.
+func TestMarkOfAnotherVersionIsRefused(t *testing.T) {
+	_, err := ParseMark("0x100000003:ag3ihyfqv42lxj5v4ac4rv7twpgib7ethiaaaagbqdxniaxlvol7bdgfy7fcmaabfdfa")
+	require.ErrorIs(t, err, errOtherVersion)
 }

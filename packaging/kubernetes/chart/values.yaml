@@ -74,6 +74,7 @@ backup:
 restore:
   from: "" # one backup, such as /backups/2026-01-31T04-00-00Z; empty for the newest
   flags: [] # of 'zabkeeper backup restore', such as [--replace]
+  deadlineSeconds: 900 # Kubernetes ends the job this long after it was made, whether or not it has begun
 
 # For the Prometheus operator.
 serviceMonitor:

@@ -337,14 +337,19 @@ replaces_a_disk_beside_a_dead_observer() {
   sed -i '/^10.0.0.15 /d' hosts
 }
 
-# A failure in the last stage leaves new-tls, with which the manual's command must continue.
+# Without a terminal, a run stops after each stage. A failure leaves new-tls too, with which the manual's command must continue.
 fail_to_replace_the_ca() {
   cp -r tls leaked
   zabkeeper cert --dir tls --host balancer.example --if-needed
   each 'mv /usr/bin/zabkeeper /usr/bin/zabkeeper.real
     printf "#!/bin/sh\ntest \$1 != config && exec zabkeeper.real \"\$@\"\n" | install /dev/stdin /usr/bin/zabkeeper' 2
+  fails_with 'Stopped after the stage trust' play replace_ca
+  cmp leaked/server-1.pem tls/server-1.pem
   fails_with 'Check the new certificate' play replace_ca
   each 'mv /usr/bin/zabkeeper.real /usr/bin/zabkeeper' 2
+  fails_with 'Stopped after the stage use' play replace_ca
+  zabkeeper get /app --cert leaked/admin.pem
+  fails_with 'Stopped after the stage distrust' play replace_ca
   cp new-tls/ca.pem begun.pem
   processes >before-new-ca
 }

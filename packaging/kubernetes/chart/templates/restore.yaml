@@ -18,6 +18,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 0 # a second attempt could delete what clients have written since the first
+      # Without a deadline, a pod that waits for a secret or a volume could start days later, and overwrite the data.
+      activeDeadlineSeconds: {{ $restore.deadlineSeconds | default 900 | int }}
       template: {{- include "zabkeeper.jobPod" (dict "chart" $ "name" "restore" "args" $args) | nindent 8 }}
 {{- end }}
 {{- end }}

@@ -91,6 +91,9 @@ type Loaded struct {
 	isFollowing bool
 	// relatives is set by Folder.Admit.
 	relatives
+
+	// chosenFrom has the backups of the folder, the newest first, unless the user has named one of them.
+	chosenFrom []Kept
 }
 
 // Load reads the newest state in dir or, if the given time is not zero, the state as of that time. The newest state of

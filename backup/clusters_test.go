@@ -108,3 +108,21 @@ func TestRestoreSupersedesAnUnrelatedBackup(t *testing.T) {
 		require.NoError(t, CheckAge(mustList(t, f), h.at(300), time.Hour))
 	})
 }
+
+func TestRestoreChoosesNoOtherClustersBackup(t *testing.T) {
+	inFolders(t, func(t *testing.T, f *Folder, h *history) {
+		original, copied := inCluster(h.state(5), 1, 1, h.at(5)), inCluster(h.state(5), 2, 2000, h.at(300))
+		mustAdd(t, f, original)
+		mustAdd(t, f, copied)
+		list := mustList(t, f)
+		original.chosenFrom, copied.chosenFrom = list, list
+
+		err := copied.checkChosenFor(original.firstProof().cluster)
+		require.ErrorIs(t, err, ErrSeveralClusters)
+		require.ErrorContains(t, err, list[0].Address)
+		require.ErrorContains(t, err, list[1].Address)
+		require.NoError(t, copied.checkChosenFor(copied.firstProof().cluster))
+		require.NoError(t, copied.checkChosenFor("03"), "a new cluster has no backups yet")
+		require.NoError(t, original.checkChosenFor(copied.firstProof().cluster), "a successor may go back to before its first backup")
+	})
+}

@@ -73,6 +73,7 @@ func read(ctx context.Context, address string, until moment, report func(string)
 			return state, err
 		}
 		state.Highest = highestOf(list)
+		state.chosenFrom = list
 		if until.isNewest() {
 			state.Chosen, state.Others = list[0].Address, len(list)-1
 		}

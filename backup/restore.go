@@ -63,6 +63,9 @@ func (r *Restore) read(ctx context.Context) (Loaded, error) {
 
 // CheckCluster returns an error if the state must not replace the tree of a cluster. Its servers may still be starting.
 func (r *Restore) CheckCluster(ctx context.Context, state Loaded, to Target) error {
+	if err := checkChoice(ctx, state, to); err != nil {
+		return err
+	}
 	members := to.askMembers(ctx)
 	r.noteFormat(state, members)
 	if len(members) > 0 {

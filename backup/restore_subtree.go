@@ -17,6 +17,9 @@ import (
 // nil if it has not begun. A dry run also returns an outlook.
 func (r *Restore) Subtree(ctx context.Context, state Loaded, to Target, root string,
 	changed func(action subtree.Action, path string)) (count map[subtree.Action]int, outlook subtree.Outlook, _ error) {
+	if err := checkChoice(ctx, state, to); err != nil {
+		return nil, outlook, err
+	}
 	if state.Tree.Format3() { // otherwise the members need not be asked
 		r.noteFormat(state, to.askMembers(ctx))
 	}

@@ -27,15 +27,15 @@ type Restoration struct {
 	// Lease is the longest timeout among the sessions that have ephemeral znodes in the state, and that the restore
 	// does not keep. For that long, their clients may still believe that they hold locks.
 	Lease time.Duration
-	// Wait limits how long the cluster refuses clients while it waits for sessions with ephemeral znodes to expire. See DefaultWait.
+	// Wait limits how long the cluster refuses clients while it waits for sessions with ephemeral znodes to expire. See FullWait.
 	Wait time.Duration
 	// Say prints a message for people; it may be nil.
 	Say func(text string)
 }
 
-// DefaultWait is the usual Restoration.Wait. A client that is reachable notices much sooner than this that it has lost
-// its connection.
-const DefaultWait = 15 * time.Second
+// FullWait is the Restoration.Wait without a limit: clients stay out for the longest timeout of those sessions, because a
+// client that is cut off trusts its lock for so long.
+const FullWait time.Duration = math.MaxInt64
 
 // Restore replaces the cluster's tree. The cluster's sessions end, and the cluster continues with zxids far above those
 // of the state. It serves clients again when the holders of locks have had time to notice their loss.

@@ -100,7 +100,7 @@ func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (i
 	copier := migration.NewCopier(ctx, dial)
 	copier.Replace = true
 	defer copier.Close()
-	err = copier.Restore(&migration.Restoration{Zxid: zxid, Wait: migration.DefaultWait, Fill: func(into zookeeper.Receiver) error {
+	err = copier.Restore(&migration.Restoration{Zxid: zxid, Wait: migration.FullWait, Fill: func(into zookeeper.Receiver) error {
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return err
 		}

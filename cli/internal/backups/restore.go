@@ -54,7 +54,8 @@ BACKUP may also be a folder of backups, of which the newest is restored, or the 
 directory of a server, or a copy of one. With --at, the cluster gets the state as of that
 time, or the state after the transaction with that zxid. This needs continuous backups,
 or a data directory whose log goes back that far.
-Times in the names of backups and in messages are in UTC.
+If the folder has backups of this cluster, the command refuses to choose one of another
+cluster. Times in the names of backups and in messages are in UTC.
 
 Clients are not served while this runs. Their sessions end, and their ephemeral znodes
 with them. The cluster goes on with much higher zxids, so fencing tokens only rise. After
@@ -96,7 +97,7 @@ the damage, and says what is lost. It does not change the directory.`,
 	f.BoolVar(&r.sessions, "sessions", false, "keep the backup's sessions and ephemeral znodes; only safe if clients have done nothing since")
 	f.BoolVar(&r.replace, "replace", false, "delete what the cluster has")
 	f.Int64Var(&r.above, "above", 0, "go on above this `zxid`, which a client has seen")
-	f.DurationVar(&r.wait, "wait", migration.DefaultWait, "keep clients out until sessions with ephemeral znodes have run out, at most this long")
+	f.DurationVar(&r.wait, "wait", 0, "keep clients out at most this long (default: the longest timeout of the sessions with ephemeral znodes)")
 	f.StringVar(&r.server.Data, "data", "", "fill this empty data `directory`, instead of a running cluster")
 	f.StringVar(&r.server.Settings, "config", "", "with --data: the server's settings in TOML")
 	f.StringVar(&r.server.ZooCfg, "zoocfg", "", "with --data: the server's zoo.cfg")
@@ -124,6 +125,9 @@ func (r *restorer) run(ctx context.Context, given func(flag string) bool, args [
 	}
 	if err := r.checkFlags(given); err != nil {
 		return err
+	}
+	if !given("wait") {
+		r.wait = migration.FullWait
 	}
 	r.Until, r.UpTo, err = parseTimeOrZxid(r.at, time.Now())
 	if err != nil {

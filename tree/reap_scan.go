@@ -12,13 +12,28 @@ const reapScanBlocks = 4
 //
 // The tree may change between two steps. That is safe, because Apply checks each node again, and the next scan finds
 // what this one has missed. The zero value starts at the beginning.
-type ReapScan struct{ block int }
+type ReapScan struct {
+	block int
+	made  int64 // the value of Tree.reapableMade up to which the steps have kept pace
+}
+
+// madePerStep is how many new containers and TTL nodes call for one more step. A scan thus visits nodes four times as fast as
+// clients add them, so the idle ones cannot grow beyond the size of the remaining tree.
+const madePerStep = reapScanBlocks * blockNodes / 4
+
+// Lags reports whether clients have added so many candidates during the scan that it needs another step to keep pace.
+func (s *ReapScan) Lags(t *Tree) bool { return s.Running() && t.reapableMade-s.made >= madePerStep }
 
 // Running reports whether the scan has begun and not reached the end. After the end, the next step begins again.
 func (s *ReapScan) Running() bool { return s.block > 0 }
 
 // Step returns the paths of the next candidates, which may be none.
 func (s *ReapScan) Step(t *Tree, nowMs, maxNeverUsedMs int64) []string {
+	if s.Lags(t) {
+		s.made += madePerStep
+	} else {
+		s.made = t.reapableMade
+	}
 	blocks := t.nodes.blocks
 	if t.reapable == 0 {
 		blocks = nil

@@ -34,6 +34,7 @@ type Tree struct {
 	order        sessionOrder // the sessions, sorted by id
 	reapable     int          // number of containers and TTL nodes
 	ttlChanges   TTLChanges
+	reapableMade int64             // how many of those this process has ever added; see ReapScan.Lags
 	quotas       map[string]*quota // by the path that they limit
 	dirtyQuotas  []*quota
 	lastApplied  zxid.Zxid
@@ -169,6 +170,7 @@ func (t *Tree) link(n *znode) bool {
 		t.ephemerals++
 	case kindContainer, kindTTL:
 		t.reapable++
+		t.reapableMade++
 	default: // persistent nodes are in no list
 	}
 	return true

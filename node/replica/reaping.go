@@ -64,6 +64,19 @@ func (r *Replica) reap() {
 		reaper.membersChanged = false
 		r.endPermissionsOfMembers()
 	}
+	for range reapStepsMax {
+		if !r.reapStep() {
+			return
+		}
+	}
+}
+
+// reapStepsMax limits the work of one tick.
+const reapStepsMax = 4
+
+// reapStep proposes the removals of one step of the scan, and reports whether the next step is due at once.
+func (r *Replica) reapStep() (more bool) {
+	reaper := &r.reaper
 	if len(reaper.idle) == 0 {
 		r.findIdle()
 	}
@@ -74,8 +87,10 @@ func (r *Replica) reap() {
 		reaper.late = false
 	}
 	// The queue has the removals of only one step, which bounds its memory, and the wait of the clients' writes behind them.
-	if r.order.taken < reaper.queuedUpTo {
-		return
+	// But clients can queue far more creates than that, so the removals get a share that grows with the applied creates.
+	lags := r.opt.Reaping.PerMinute == 0 && reaper.scan.Lags(r.state.Tree)
+	if r.order.taken < reaper.queuedUpTo && !lags {
+		return false
 	}
 	for len(reaper.idle) > 0 && reaper.pace.due(r.now, r.opt.Reaping.PerMinute) && r.core.CanPropose() {
 		r.propose(reapTransaction(reaper.idle[0]))
@@ -83,6 +98,7 @@ func (r *Replica) reap() {
 		reaper.pace.done++
 		reaper.queuedUpTo = r.order.taken + int64(len(r.order.waiting))
 	}
+	return lags && len(reaper.idle) == 0
 }
 
 // ReapsLate reports whether this server leads, and needs longer than the interval to remove what a scan finds. It stays set until a

@@ -43,6 +43,21 @@ func TestReapingWithoutALimitKeepsPace(t *testing.T) {
 	assert.False(t, leader.ReapsLate())
 }
 
+// Each batch has more creates than one step of a scan can find.
+func TestReapingKeepsPaceWithLargeBatches(t *testing.T) {
+	const perBatch, batches = 20_000, 16
+	leader, _ := withIdleContainers(t, 1, 0)
+	leader.opt.Reaping.Interval = 10
+	for batch := range batches {
+		for i := range perBatch {
+			create := wire.CreateRequest{Path: fmt.Append(nil, "/", batch, "-", i), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Flags: wire.FlagContainer}
+			leader.Submit(asSuperUser(tree.OpCreateContainer, create.Append(nil)))
+		}
+		leader.run(1)
+	}
+	assert.Less(t, leader.State().Tree.NodeCount(), 5*perBatch)
+}
+
 func TestReapingWaitsForAStuckDisk(t *testing.T) {
 	leader, others := withIdleContainers(t, 30_000, 0)
 	leader.tick()

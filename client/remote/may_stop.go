@@ -40,18 +40,23 @@ type StopCheck struct {
 	// Progress receives a line for each warning, and one before a long wait.
 	Progress io.Writer
 
-	server   string // a number or an address
+	server   string          // a number or an address
+	rollCall *diagnosis.Self // the leader's reply to the word 'roll'
 	warnings []StopWarning
 }
 
 // StopWarning is a risk that the leader's verdict does not cover.
 type StopWarning struct {
-	Code diagnosis.Code `json:"code"` // the code of a finding, or disksUntested
+	Code diagnosis.Code `json:"code"` // the code of a finding, or one of those below
 	Text string         `json:"text"`
 }
 
-// disksUntested is the code of the warnings about the test write.
-const disksUntested diagnosis.Code = "disks_untested"
+// The codes of the warnings that are no findings.
+const (
+	disksUntested  diagnosis.Code = "disks_untested"
+	mistakeInFiles diagnosis.Code = "mistake_in_files"
+	filesUnread    diagnosis.Code = "files_unread"
+)
 
 // StopAnswer is the leader's verdict, unless MayNotReturn has turned its yes into a no.
 type StopAnswer struct {
@@ -79,7 +84,7 @@ func (check *StopCheck) Ask(ctx context.Context, server string) (*StopAnswer, er
 	}
 	answer := &StopAnswer{StopVerdict: verdict}
 	number := serverzero.Shown(verdict.Number, diagnosis.HasZero(check.Servers))
-	for _, risk := range check.restartRisks(verdict.Number) {
+	for _, risk := range check.restartRisks(ctx, verdict.Number) {
 		check.warn(risk.Code, fmt.Sprintf("server %d %s", number, risk.Text))
 		if verdict.MayStop && !check.ForGood && risk.Code != diagnosis.TLSFailed { // that one only says that it cannot be asked
 			answer.MayNotReturn = true
@@ -92,13 +97,15 @@ func (check *StopCheck) Ask(ctx context.Context, server string) (*StopAnswer, er
 }
 
 // restartRisks returns what may keep a server from rejoining. Each text continues the words "server N".
-func (check *StopCheck) restartRisks(number uint32) (risks []StopWarning) {
+func (check *StopCheck) restartRisks(ctx context.Context, number uint32) (risks []StopWarning) {
 	const correctFirst = "may not come back after a restart, so correct its files first; "
 	hasMistake := slices.ContainsFunc(check.Servers, func(s diagnosis.Server) bool {
 		return s.Number == number && s.Reload() != nil && s.Reload().Mistake
 	})
 	if hasMistake {
 		risks = append(risks, StopWarning{diagnosis.ReloadFailed, correctFirst + "its last reload has found a mistake, which its log names"})
+	} else if !check.ForGood && check.filesHaveMistake(ctx, number) {
+		risks = append(risks, StopWarning{mistakeInFiles, correctFirst + "they have a mistake, which its log and 'zabkeeper config check' name"})
 	}
 	for _, f := range diagnosis.Diagnose(check.Servers).Findings {
 		if f.Server != number {
@@ -115,6 +122,25 @@ func (check *StopCheck) restartRisks(number uint32) (risks []StopWarning) {
 		}
 	}
 	return risks
+}
+
+// filesHaveMistake makes a server read its files. A server that is down is not asked, because stopping it changes nothing.
+func (check *StopCheck) filesHaveMistake(ctx context.Context, number uint32) bool {
+	i := slices.IndexFunc(check.Servers, func(s diagnosis.Server) bool { return s.Self != nil && !s.Foreign && s.Self.Number == number })
+	if i < 0 {
+		return false
+	}
+	reply := check.rollCall
+	var err error
+	if reply.Number != number { // a second roll call would make the leader start new tests
+		reply, err = check.callRoll(ctx, &check.Servers[i])
+	}
+	if err != nil || reply.Files == diagnosis.FilesUnread {
+		check.warn(filesUnread, fmt.Sprintf("server %d has not said whether its files are correct, so run 'zabkeeper config check' there",
+			serverzero.Shown(number, diagnosis.HasZero(check.Servers))))
+		return false
+	}
+	return reply.Files == diagnosis.FilesMistake
 }
 
 func (check *StopCheck) askLeader(ctx context.Context) (*wire.StopVerdict, error) {
@@ -196,6 +222,7 @@ func (check *StopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 	if self.Margin == nil {
 		return nil, noLongerLeads
 	}
+	check.rollCall = self
 	if self.Untested && !written {
 		check.warn(disksUntested, "no write has tested the servers' disks; log in with --auth, or run this on the leader's machine")
 	}
@@ -206,13 +233,13 @@ func (check *StopCheck) askForMargin(ctx context.Context, leader *diagnosis.Serv
 // chooses one of seven servers at random.
 const rollAttemptsMax = 100
 
-// callRoll sends the four-letter word 'roll', which makes the leader test its voters' disks. A load balancer may pass
-// the word to another server, so callRoll repeats it until the leader replies, at most rollAttemptsMax times.
-func (check *StopCheck) callRoll(ctx context.Context, leader *diagnosis.Server) (*diagnosis.Self, error) {
+// callRoll sends the four-letter word 'roll', which makes a server read its files, and a leader test its voters' disks. A load
+// balancer may pass the word to another server, so callRoll repeats it until the right one replies, at most rollAttemptsMax times.
+func (check *StopCheck) callRoll(ctx context.Context, server *diagnosis.Server) (*diagnosis.Self, error) {
 	patient := check.Asker
 	patient.Timeout += rollCallTimeout
 	for range rollAttemptsMax {
-		text, err := patient.Word(ctx, leader.Address, "roll")
+		text, err := patient.Word(ctx, server.Address, "roll")
 		if err != nil {
 			return nil, err
 		}
@@ -220,7 +247,7 @@ func (check *StopCheck) callRoll(ctx context.Context, leader *diagnosis.Server) 
 		if json.Unmarshal([]byte(text), &self) != nil {
 			break
 		}
-		if self.Number == leader.Self.Number {
+		if self.Number == server.Self.Number {
 			return &self, nil
 		}
 	}

@@ -15,6 +15,6 @@ func TestMayStopWarnsOfACertificateThatItCannotVerify(t *testing.T) {
 		{Number: 1, Role: diagnosis.Unknown, Failure: &untrusted},
 		{Number: 2, Role: diagnosis.Down, Failure: &down},
 	}}
-	require.Contains(t, check.restartRisks(1)[0].Text, "unknown authority")
-	require.Empty(t, check.restartRisks(2))
+	require.Contains(t, check.restartRisks(t.Context(), 1)[0].Text, "unknown authority")
+	require.Empty(t, check.restartRisks(t.Context(), 2))
 }

@@ -68,6 +68,34 @@ func TestMemberWithoutItsTableSaysSo(t *testing.T) {
 	processes.Eventually(t, "the server warns", func() bool { return strings.Contains(m.ReadLog(), "the server stays a member") })
 }
 
+// No reload has shown the mistakes to the servers.
+func TestMayStopSeesEditedFiles(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 10)
+	for _, m := range s.machines {
+		m.style = byTOML
+		m.start()
+	}
+	s.readAndWrite()
+	for _, m := range s.machines {
+		ask := func(flags ...string) (string, error) {
+			return processes.Run(append([]string{"status", m.Client, "--may-stop", strconv.Itoa(m.ID)}, flags...)...)
+		}
+		mayStop := func(flags ...string) func() bool {
+			return func() bool { _, err := ask(flags...); return err == nil }
+		}
+		processes.Eventually(t, "the server may stop", mayStop())
+		m.write(m.etc, "server.toml", "tick_tiem = '1s'\n")
+		out, err := ask()
+		require.Error(t, err)
+		require.Contains(t, out+err.Error(), "they have a mistake")
+		processes.Eventually(t, "the log names the mistake", func() bool { return strings.Contains(m.ReadLog(), "tick_tiem") })
+		processes.Eventually(t, "the server may stop for good", mayStop("--for-good"))
+		m.flags()
+		processes.Eventually(t, "the corrected server may stop", mayStop())
+	}
+}
+
 func (m *machine) serveOnce(args ...string) {
 	m.Args = append([]string{processes.Binary}, args...)
 	require.NoError(m.t, m.Launch())

@@ -38,3 +38,13 @@ func (r *Reload) Observations() (all []Observation) {
 	}
 	return all
 }
+
+// Files says whether a server could start with its files as they are at the moment.
+type Files string
+
+// The values of Files.
+const (
+	FilesUsable  Files = "usable"
+	FilesMistake Files = "mistake"
+	FilesUnread  Files = "unread" // reading them takes too long
+)

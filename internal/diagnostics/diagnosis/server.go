@@ -39,6 +39,10 @@ type Self struct {
 	// Srvr is the same server's reply to srvr; "" before 0.10.0. It is included because, behind a load balancer, a
 	// second connection may reach another server.
 	Srvr string `json:"srvr,omitempty"`
+	// Files is set only in a reply to "roll", and not before 0.18.0.
+	Files Files `json:"files,omitempty"`
+	// HidesAddresses is set if ZooKeeper's clients see no addresses in /zookeeper/config; false before 0.18.0.
+	HidesAddresses bool `json:"hides_addresses,omitempty"`
 	// Reload is nil before 0.14.0.
 	Reload *Reload `json:"reload,omitempty"`
 	// Unreached says, for each server to which this one has lately failed to connect, at which port and in which step.

@@ -1,0 +1,35 @@
+package server
+
+import (
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+)
+
+func TestFileCheckIsCurrentAndLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var mistake error
+		readings := 0
+		c := &fileCheck{log: zerolog.Nop(), read: func() error { readings++; return mistake }}
+		require.Equal(t, diagnosis.FilesUsable, c.ask())
+		mistake = errors.New("a typo")
+		var callers sync.WaitGroup
+		for range 100 {
+			callers.Go(func() { assert.Equal(t, diagnosis.FilesMistake, c.ask()) })
+		}
+		callers.Wait()
+		require.Equal(t, 2, readings)
+
+		hang := make(chan struct{})
+		defer close(hang)
+		c.read = func() error { <-hang; return nil }
+		require.Equal(t, diagnosis.FilesUnread, c.ask())
+	})
+}

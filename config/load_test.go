@@ -266,7 +266,7 @@ func TestInclude(t *testing.T) {
 		t.Errorf("got %+v, %v", c, err)
 	}
 	for included, want := range map[string]string{
-		"\nreap_max = 0":          "more.toml:2",
+		"\nreap_max = -1":         "more.toml:2",
 		"reap_max =":              "more.toml:1",
 		`include = "server.toml"`: "cannot include another one",
 		"":                        "there are no users",

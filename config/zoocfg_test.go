@@ -58,7 +58,7 @@ func TestZooCfgEnsemble(t *testing.T) {
 	want.ID, want.Data, want.TickTime, want.ClientAddress = 1, "/data", 2500*time.Millisecond, ":2181"
 	want.MaxClientConnections, want.SnapshotsKept, want.SnapshotCount, want.FrameBytesMax = 0, 5, 5000, 4<<20
 	want.SnapshotCountSet = true
-	want.EnforceQuota = false
+	want.EnforceQuota, want.ReapMax = false, 10_000
 	want.PurgeInterval = time.Hour
 	want.Timing.InitLimit, want.Timing.SyncLimit = 10*want.TickTime, 5*want.TickTime
 	want.FourLetterWords, want.SkipACL = []string{"stat", "ruok", "*"}, true

@@ -38,7 +38,6 @@ const (
 	sessionMaxMs = 60_000
 	// reapIntervalMs is short, so that tests can see empty containers being deleted.
 	reapIntervalMs = 1000
-	reapPerMinute  = 60_000
 )
 
 // Options say where a server stores its data and listens. The zero value is an in-memory server
@@ -110,7 +109,7 @@ func nodeOptions(disk vfs.FS, dir, address string) node.Options {
 			MaxSessionMs: sessionMaxMs,
 			HistoryBytes: historyBytes,
 		},
-		Reaping:         replica.Reaping{Interval: reapIntervalMs, PerMinute: reapPerMinute},
+		Reaping:         replica.Reaping{Interval: reapIntervalMs},
 		Settings:        tree.SettingExtendedTypes | tree.SettingEnforceQuota,
 		FourLetterWords: []string{"*"},
 		Operators: []netip.Prefix{

@@ -50,3 +50,9 @@ func (l Limits) NoteOnNames() string {
 	}
 	return ""
 }
+
+// HideAddresses reports whether one of these servers shows ZooKeeper's clients no addresses of its members. Curator then keeps
+// the servers that it has.
+func (l Limits) HideAddresses() bool {
+	return slices.ContainsFunc(l, func(self *diagnosis.Self) bool { return self.HidesAddresses })
+}

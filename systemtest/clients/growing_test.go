@@ -23,7 +23,7 @@ import (
 type serverFiles struct {
 	ports   bool // the server lines have the client ports; otherwise only clientPort has them
 	dynamic bool // the lines are in a dynamicConfigFile
-	table   bool // they are the rows of a node table, which always have ports
+	table   bool // they are the rows of a node table; ports then stands for advertise_client_addresses
 }
 
 // growing is a cluster of up to five servers, with an application of Curator that was given the first three.
@@ -75,7 +75,8 @@ func TestCuratorWhileTheClusterGrows(t *testing.T) {
 		ways = membersWays
 		kinds["classic lines in a dynamic file"] = serverFiles{dynamic: true}
 		kinds["lines with ports"] = serverFiles{ports: true}
-		kinds["node table"] = serverFiles{ports: true, table: true}
+		kinds["node table"] = serverFiles{table: true}
+		kinds["node table that advertises"] = serverFiles{ports: true, table: true}
 	}
 	for kind, files := range kinds {
 		for name, way := range ways {
@@ -143,7 +144,7 @@ func newGrowing(t *testing.T, files serverFiles) *growing {
 
 func (g *growing) line(s *processes.Server) string {
 	line := fmt.Sprintf("server.%d=%s:%d:%d:participant", s.ID, s.Host, s.Ports[1], s.Ports[0])
-	if g.files.ports {
+	if g.files.ports || g.files.table {
 		line += fmt.Sprint(";", s.Ports[2])
 	}
 	return line
@@ -163,6 +164,7 @@ func (g *growing) writeFiles(s *processes.Server, size int) {
 	}
 	if g.files.table {
 		s.Args = []string{processes.Binary, "serve", "--id", fmt.Sprint(s.ID), "--nodes", write(s.Dir, "nodes.txt", rows), "--data", s.Data}
+		s.Args = append(s.Args, g.advertising(s)...)
 		return
 	}
 	if g.files.dynamic {
@@ -174,6 +176,17 @@ func (g *growing) writeFiles(s *processes.Server, size int) {
 	write(s.Data, "myid", fmt.Sprint(s.ID))
 	const common = "tickTime=2000\ninitLimit=10\nsyncLimit=5\nreconfigEnabled=true\nadmin.enableServer=false\n"
 	s.Args = []string{processes.Binary, "serve", "--zoocfg", write(s.Dir, "zoo.cfg", common+"dataDir="+s.Data+"\n"+lines)}
+}
+
+// advertising returns the flags that let Curator follow the members of a node table.
+func (g *growing) advertising(s *processes.Server) []string {
+	if !g.files.table || !g.files.ports {
+		return nil
+	}
+	file := filepath.Join(s.Dir, "advertise.toml")
+	require.NoError(g, os.MkdirAll(s.Dir, 0o755))
+	require.NoError(g, os.WriteFile(file, []byte("advertise_client_addresses = true\n"), 0o600))
+	return []string{"--config", file}
 }
 
 func (g *growing) launch(size int, servers []*processes.Server) {
@@ -196,6 +209,7 @@ func (g *growing) join() {
 	for _, s := range g.servers[3:] {
 		s.Args = []string{processes.Binary, "serve", "--join", g.servers[0].Client, "--id", fmt.Sprint(s.ID), "--data", s.Data,
 			"--ports", fmt.Sprintf("%d,%d,%d", s.Ports[0], s.Ports[1], s.Ports[2])}
+		s.Args = append(s.Args, g.advertising(s)...)
 		require.NoError(g, s.Launch())
 		g.cluster.AwaitServing(s)
 		g.running = append(g.running, s)

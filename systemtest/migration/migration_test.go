@@ -135,7 +135,8 @@ func newCluster(t *testing.T) *processes.Cluster {
 }
 
 const clusterSettings = "super_digest = \"super:lK75jTNcA+U9vtVEw5vB51mj/w4=\"\n" +
-	"extended_types = true\nreap_interval = \"0s\"\n"
+	"extended_types = true\nreap_interval = \"0s\"\n" +
+	"advertise_client_addresses = true\n" // Curator follows a move back only with this
 
 // checkSameTrees reports an error for every znode that differs between two clusters, including zxids, times and versions.
 func checkSameTrees(t *testing.T, a, b *client.Client) {

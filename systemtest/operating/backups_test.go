@@ -248,3 +248,24 @@ func TestBackupOutlivesItsArchive(t *testing.T) {
 	processes.Must(t, "mv", archive, filepath.Join(s.dir, "deleted"))
 	s.awaitArchived(s.Connect(t), "/later")
 }
+
+// A staging copy has higher zxids than its original, so its backup counts as the folder's newest.
+func TestRestoreRefusesAStagingCopysBackup(t *testing.T) {
+	t.Parallel()
+	production, staging := processes.New(t, 1).Addresses()[0], processes.New(t, 1).Addresses()[0]
+	folder := t.TempDir()
+	processes.Must(t, processes.Binary, "create", "--server", production, "/app", "real")
+	processes.Must(t, processes.Binary, "backup", "create", folder, production)
+	own, err := filepath.Glob(filepath.Join(folder, "2*"))
+	require.NoError(t, err)
+	processes.Must(t, processes.Binary, "backup", "restore", folder, staging)
+	processes.Must(t, processes.Binary, "set", "--server", staging, "/app", "test")
+	processes.Must(t, processes.Binary, "backup", "create", folder, staging)
+
+	for _, flag := range []string{"--path=/app", "--replace"} {
+		_, err = processes.Run("backup", "restore", flag, folder, production)
+		require.ErrorContains(t, err, own[0])
+	}
+	processes.Must(t, processes.Binary, "backup", "restore", "--path=/app", folder, staging)
+	processes.Must(t, processes.Binary, "backup", "restore", "--path=/app", own[0], production)
+}

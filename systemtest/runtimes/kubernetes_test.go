@@ -25,7 +25,7 @@ var (
 func TestKubernetesUpdates(t *testing.T) {
 	r := newRelease(t, "updates")
 	classPath := processes.Compile(t, processes.NeedJavaClients(t), "testdata/CuratorWriters.java")
-	r.install("settings='" + fromManual(t, "kubernetes.md", "advertise_client_addresses") + "'")
+	r.install("replicas=3")
 	service := r.serviceAddress()
 	checkKazoo := r.startClients(processes.NeedPython(t, "kazoo"), "testdata/kazoo_writers.py", service, "8")
 	checkCurator := r.startClients("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",

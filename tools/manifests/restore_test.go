@@ -21,6 +21,13 @@ func TestRestoreAfterFailedUpgrade(t *testing.T) {
 	require.Error(t, err)
 }
 
+// TestRestoreHasADeadline: a job that waits for a volume must not overwrite the data days later.
+func TestRestoreHasADeadline(t *testing.T) {
+	const from = "restore.from=s3://backups/a"
+	require.Contains(t, render(t, from), "activeDeadlineSeconds: 900\n")
+	require.Contains(t, render(t, from, "restore.deadlineSeconds=3600"), "activeDeadlineSeconds: 3600\n")
+}
+
 // TestRestoreFromOtherBackups: a release that makes no backups can restore those of another.
 func TestRestoreFromOtherBackups(t *testing.T) {
 	require.Empty(t, read(t, render(t)).restore.Name)

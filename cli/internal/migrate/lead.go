@@ -63,6 +63,7 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			if err != nil {
 				return err
 			}
+			noteCurator(ctx, source, env.Stderr, curatorAfterLead)
 			leader := &learner.Leader{Ensemble: ensemble, Log: env.SayTime}
 			stop, err := lead(ctx, env, follow, leader, guard, own.QuorumAddress(), own.ElectionAddress())
 			if err != nil {

@@ -32,3 +32,17 @@ func dryRunVerdict(warnings []string) string {
 	}
 	return "ready:"
 }
+
+// What it means for each direction of a move that Curator cannot follow the cluster's members.
+const (
+	curatorAfterMigrate = "Curator learns the new servers from the ensemble, but cannot follow later changes of the members, or a move back"
+	curatorAfterLead    = "Curator cannot follow to the ZooKeeper servers, so change its connect strings before you stop the zabkeeper servers"
+)
+
+// noteCurator prints the consequence if the cluster hides its members' addresses.
+func noteCurator(ctx context.Context, c *cluster.Cluster, out io.Writer, consequence string) {
+	if migration.AskLimits(ctx, c.Asker(), c.Servers).HideAddresses() {
+		_, _ = fmt.Fprintf(out, "note: %s. To let it follow, set advertise_client_addresses = true on all zabkeeper servers, and restart them; "+
+			"in a zoo.cfg, add the client ports to the server lines instead\n", consequence)
+	}
+}

@@ -15,7 +15,7 @@ import (
 
 const ttlHelp = `A znode with --ttl can outlast its time. Servers look for expired znodes once a
 minute by default (reap_interval), so it goes up to a minute late, or later if
-very many expire together.`
+reap_max limits the removals.`
 
 // ttlValue is the value of --ttl, in milliseconds. A bare number means milliseconds, as in ZooKeeper's shell.
 type ttlValue int64

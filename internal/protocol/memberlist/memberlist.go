@@ -15,13 +15,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Policy is what a server's own files say about the list. The zero value is that of a node table without further settings.
+// Policy is what a server's own files say about the list. The zero value is that of a node table that advertises its addresses.
 type Policy struct {
 	// ZooKeeper is set if the server was started from ZooKeeper's files or variables.
 	ZooKeeper *Files
 
 	// The remaining fields apply only to a server that was started from a node table.
-	HideAddresses bool // the operator wants clients to keep their connect strings
+	HideAddresses bool // clients keep their connect strings
 	TLSElsewhere  bool // the ports in the list do not accept TLS
 }
 
@@ -52,6 +52,12 @@ func (p *Policy) Show(text string, c Client) string {
 		return rewrite(text, removeAddress)
 	}
 	return text
+}
+
+// HidesFromAll reports whether even a client on the server's own machine gets no addresses from the stored text.
+func (p *Policy) HidesFromAll(text string) bool {
+	shown := p.Show(text, Client{Address: "127.0.0.1"})
+	return shown == "" || lacksAnAddress(shown)
 }
 
 // lacksAnAddress reports whether a member has no address for clients in a text. Curator would use only the other

@@ -60,7 +60,8 @@ func TestForgottenSettingOpensNothing(t *testing.T) {
 			require.NotContains(t, status, "admits clients")
 
 			processes.Eventually(t, "the replaced server has its vote", func() bool {
-				_, err := processes.Run("status", "--may-stop", strconv.Itoa(followers[1].ID), "--server", leader.Client)
+				// Ask only about the quorum: all servers share the file that omits the setting.
+				_, err := processes.Run("status", "--may-stop", strconv.Itoa(followers[1].ID), "--for-good", "--server", leader.Client)
 				return err == nil
 			})
 			followers[1].Kill()

@@ -77,10 +77,13 @@ line, with its path, data, version, time and session.`,
 			}
 			copier := migration.NewCopier(ctx, cluster.DialOperator(to))
 			copier.Readable = !hide
+			if hide && old == nil { // with --leaders
+				if old, err = env.Cluster.Find(args[0]); err != nil {
+					return err
+				}
+			}
 			if hide {
-				// findOld has checked the address, unless --leaders is given.
-				servers, _, _ := client.ParseConnectString(args[0])
-				copier.Forward = forward.entries(env, to, servers)
+				copier.Forward = forward.entries(env, to, old.Servers)
 			}
 			defer copier.Close()
 			endProgress := console.ShowProgress(env.Stderr, func() string { return copyProgress(observer, copier) })
@@ -172,8 +175,7 @@ After only 'zabkeeper follow', there is no such proof: confirm with --ensemble-s
 			}
 			copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(to))
 			defer copier.Close()
-			servers, _, _ := client.ParseConnectString(args[0]) // findOld has checked it
-			copier.Forward = forward.entries(env, to, servers)
+			copier.Forward = forward.entries(env, to, old.Servers)
 			context.AfterFunc(ctx, cancel) // the second interrupt kills this process
 			env.SayTime("copying; clients stay on the old ensemble")
 			move := migration.Move{From: observer, To: copier, Addresses: to.Servers, Log: env.SayTime}

@@ -85,11 +85,11 @@ func TestMayStopSeesEditedFiles(t *testing.T) {
 			return func() bool { _, err := ask(flags...); return err == nil }
 		}
 		processes.Eventually(t, "the server may stop", mayStop())
-		m.write(m.etc, "server.toml", "tick_tiem = '1s'\n")
+		m.write(m.etc, "server.toml", "tick_times = '1s'\n")
 		out, err := ask()
 		require.Error(t, err)
 		require.Contains(t, out+err.Error(), "they have a mistake")
-		processes.Eventually(t, "the log names the mistake", func() bool { return strings.Contains(m.ReadLog(), "tick_tiem") })
+		processes.Eventually(t, "the log names the mistake", func() bool { return strings.Contains(m.ReadLog(), "tick_times") })
 		processes.Eventually(t, "the server may stop for good", mayStop("--for-good"))
 		m.flags()
 		processes.Eventually(t, "the corrected server may stop", mayStop())

@@ -95,7 +95,7 @@ func TestNamesStayInTheirLine(t *testing.T) {
 	run("create /el\n", "cli", other)
 	if _, stdout, stderr := run("", "diff", "--values", addr, other); !strings.HasSuffix(stdout, "0\n@@ -1,2 +0,0 @@\n-\uFFFD[31mvm:1\n-vm:2\n") ||
 		strings.Count(stdout, "\n") != 4 || strings.Contains(stdout, "\x1b") ||
-		!strings.Contains(stdout, "digest:\uFFFD[31mvm\uFFFDvm:hash") {
+		!strings.Contains(stdout, "digest:\uFFFD[31mvm\uFFFDvm:***") {
 		t.Errorf("diff: %q, %s", stdout, stderr)
 	}
 }

@@ -29,6 +29,24 @@ func TestDiffKeepsValuesOutOfLogs(t *testing.T) {
 	require.NotRegexp(t, "horse|zebra", stdout+stderr)
 }
 
+func TestDiffKeepsDigestsOutOfLogs(t *testing.T) {
+	s := newSite(t, embedded.Start(t))
+	const hash = "fpT/y03U+EjItKZOSLGvjnJlyng="
+	s.want(0, "create /open\ncreate /hashed x world:anyone:cdrwa,digest:bob:"+hash+":r\n", "cli")
+	status, _, stderr := asLink(t, s.address, "", "create", "/plain", "x", "world:anyone:cdrwa,digest:bob:blue-horse:r")
+	require.Zero(t, status, stderr)
+	for other, want := range map[string]string{
+		"/open":                    "ACLs [world:anyone:cdrwa digest:bob:***:r] and [world:anyone:cdrwa]",
+		"/plain":                   "different password hashes",
+		s.file(s.export("/plain")): "different password hashes",
+	} {
+		stdout, stderr := s.want(1, "", "diff", "/hashed", other)
+		require.Contains(t, stdout, want)
+		require.NotContains(t, stdout+stderr, hash)
+		require.NotContains(t, stdout+stderr, "blue-horse")
+	}
+}
+
 func TestEveryCommandRefusesAPasswordInAnACL(t *testing.T) {
 	s := newSite(t, embedded.Start(t))
 	s.want(0, "", "create", "/old")

@@ -263,7 +263,7 @@ func (c *Comparison) difference(a, b *nodeView) string {
 		what = append(what, describeData(a.Data, b.Data))
 	}
 	if !sameVisibleACL(a, b) {
-		what = append(what, fmt.Sprintf("ACLs %v and %v", a.ACL, b.ACL))
+		what = append(what, describeACLs(a.ACL, b.ACL))
 	}
 	if !slices.Equal(a.names, b.names) {
 		what = append(what, unmatchedChildren(a.names, b.names)...)

@@ -1,7 +1,6 @@
 package migration
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client/subtree"
@@ -22,7 +21,7 @@ func DescribePair(pair subtree.Pair, first, second string) Difference {
 			what = append(what, describeData(found.A, found.B))
 		}
 		if pair.ACLDiffers {
-			what = append(what, fmt.Sprintf("ACLs %v and %v", pair.A.ACL, pair.B.ACL))
+			what = append(what, describeACLs(pair.A.ACL, pair.B.ACL))
 		}
 		found.What = strings.Join(what, "; ")
 	}

@@ -22,10 +22,31 @@ func TestAnEmptyNameStopsExportAndStat(t *testing.T) {
 		assert.Contains(t, stderr, unsetHint, line)
 	}
 	assert.Contains(t, runAt(t, at, console.StatusFailed, "stat /tenants/", "cli"), unsetHint)
-	for _, line := range []string{"export", "export /", "export " + at + "/", "stat /", "ls /tenants/", "get /tenants/", "zkCli.sh stat /tenants/"} {
+	for _, line := range []string{"export", "export /", "export " + at, "stat /", "ls /tenants/", "get /tenants/", "zkCli.sh stat /tenants/"} {
 		status, stderr := runUnset("", line)
 		assert.Zero(t, status, "%s: %s", line, stderr)
 	}
+}
+
+func TestAnEmptyChrootStopsExportAndStat(t *testing.T) {
+	at := embedded.Start(t)
+	empty := at + "/"
+	t.Setenv("ZABKEEPER_SERVERS", empty)
+	for _, args := range [][]string{
+		{"export", empty}, {"export", "--server", empty}, {"export"}, {"export", "/zookeeper"},
+		{"stat", "--server", empty, "/"}, {"cli", empty, "stat", "/"}, {"stat", "/"},
+	} {
+		status, stdout, stderr := run("", args...)
+		assert.Equal(t, console.StatusUsage, status, args)
+		assert.Empty(t, stdout, args)
+		assert.Contains(t, stderr, unsetHint, args)
+	}
+	for _, args := range [][]string{{"export", at}, {"export", "--server", at, "/"}, {"cli", at, "stat", "/"}, {"ls", "/"}} {
+		status, _, stderr := run("", args...)
+		assert.Zero(t, status, stderr)
+	}
+	status, _, stderr := asLink(t, empty, "", "stat", "/")
+	assert.Zero(t, status, stderr)
 }
 
 func TestSetACLOfTheWholeTreeNeedsAFlag(t *testing.T) {

@@ -54,7 +54,11 @@ func (f *Flags) EmptyNameInPath(address string) error {
 	if err != nil {
 		return nil // Find reports it
 	}
-	_, chroot := connectstring.Split(cmp.Or(address, f.server, p.Servers, envvars.Read().Servers))
+	given := cmp.Or(address, f.server, p.Servers, envvars.Read().Servers)
+	_, chroot := connectstring.Split(given)
+	if chroot == "/" { // the root needs no slash after the servers, so a name is missing
+		return flagcheck.EmptyInPath(given)
+	}
 	return flagcheck.EmptyInPath(cmp.Or(chroot, "/"))
 }
 

@@ -47,6 +47,7 @@ func (sh *shell) checkFlags(c *command, in *input, words []string) error {
 
 // noteAddress remembers whether the address that the user has given may come from an unset variable.
 func (sh *shell) noteAddress(address string) {
+	sh.emptyChroot = sh.flags.EmptyNameInPath(address)
 	if address == "" {
 		sh.emptyCluster = flagcheck.EmptyInAddress(address)
 	} else {
@@ -58,7 +59,7 @@ func (sh *shell) noteAddress(address string) {
 // because scripts take its success as proof that a znode exists.
 func (sh *shell) checkTarget(c *command, in *input) error {
 	if c.name == "stat" && sh.mode != interactive && !sh.link.active {
-		return asUsageError(c.emptyName(in))
+		return asUsageError(cmp.Or(sh.emptyChroot, c.emptyName(in)))
 	}
 	if !sh.isStrict(c) {
 		return nil

@@ -51,6 +51,7 @@ type shell struct {
 	out           *screen
 	cluster       *cluster.Cluster
 	emptyCluster  error // set if the user's name for the cluster has an empty part
+	emptyChroot   error // set if that part is in its path
 	refusedFlag   error // set if a flag of 'cli' rules out writes
 	client        *client.Client
 	logins        []login // what addauth has added to the client's session

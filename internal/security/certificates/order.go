@@ -52,8 +52,15 @@ func (p Plan) Requests() (all []Request) {
 	return all
 }
 
-// Validate returns an error if NamesFrom is not the directory of another authority.
+// Validate returns an error if a client would take the file of the authority or of a server, or if NamesFrom is not the
+// directory of another authority.
 func (o Order) Validate() error {
+	for _, name := range o.Clients {
+		// Some file systems ignore case.
+		if file := strings.ToLower(filepath.Base(name + ".pem")); file == AuthorityFile || file == authorityKeyFile || numberedFile.MatchString(file) {
+			return fmt.Errorf("--client %s: %s is the file of the CA or of a server; choose another name", name, file)
+		}
+	}
 	switch {
 	case o.NamesFrom == "":
 	case len(Issued(o.NamesFrom)) == 0:

@@ -85,3 +85,10 @@ func TestANewClientReplacesNoKey(t *testing.T) {
 		assert.ElementsMatch(t, all, files, "a renewal adds no client")
 	}
 }
+
+func TestAClientCannotTakeTheFileOfTheAuthorityOrAServer(t *testing.T) {
+	for _, name := range []string{"ca", "CA", "./ca", "ca-key", "server-1"} {
+		assert.ErrorContains(t, Order{Dir: t.TempDir(), Clients: []string{"app", name}}.Validate(), "choose another name", name)
+	}
+	assert.NoError(t, Order{Dir: t.TempDir(), Clients: []string{"cache", "server-admin"}}.Validate())
+}

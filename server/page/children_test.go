@@ -81,6 +81,19 @@ func TestLocksOfTheRecipes(t *testing.T) {
 	}
 }
 
+func TestUnknownNamesAloneAreNoLock(t *testing.T) {
+	f := newFixture(t)
+	f.create("/service/member_", queued)
+	f.create("/service/member_", queued)
+	var list listing
+	f.get("/api/children?path=/service", &list)
+	if list.Lock != nil || list.Children[1].Place != 0 {
+		t.Errorf("the members of a service are shown as a lock: %+v", list)
+	}
+	f.create("/service/0__lock__", queued)
+	f.wantLock("/service", 1, 2)
+}
+
 func TestHolderOnALaterPage(t *testing.T) {
 	f := newFixture(t)
 	f.create("/lock/z-lock-", queued)

@@ -29,9 +29,10 @@ type lock struct {
 }
 
 // describeLock finds the holders of the lock at dir, and sets the position of each listed child in the lock's queue. It
-// returns nil if none of the listed children is a participant.
+// returns nil if none of the listed children is a participant of a known library, because the members of a service are
+// ephemeral and sequential too.
 func describeLock(ctx context.Context, c *client.Client, dir string, listed []child) (*lock, error) {
-	if !slices.ContainsFunc(listed, mayParticipate) {
+	if !slices.ContainsFunc(listed, func(entry child) bool { return mayParticipate(entry) && recipes.HasKnownName(entry.Name) }) {
 		return nil, nil
 	}
 	holders, waiters, err := recipes.Participants(ctx, c, dir)

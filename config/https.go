@@ -31,7 +31,7 @@ func (c *Config) validateHTTPS(p *Problems) {
 		if h.Address == "" {
 			continue
 		}
-		c.validateCertificates(table, h.Effective(&c.TLS.Certificates), p)
+		c.validateCertificates(table, h.Effective(c.TLS.Accepting()), p)
 	}
 }
 

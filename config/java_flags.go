@@ -405,11 +405,17 @@ func (e *javaEnvironment) settingsOf(options []property) map[string]string {
 // isSetting reports whether an option like -Da can have an effect on this server.
 func isSetting(option string) bool {
 	name, defined := strings.CutPrefix(option, "-D")
-	if defined && strings.HasPrefix(name, javaTrustKey) {
+	if defined && (strings.HasPrefix(name, javaTrustKey) || name == javaRevocationKey || isUnknownTLSOption(name)) {
 		return true
 	}
 	key := zooKeyNamed(strings.TrimPrefix(name, flagPrefix))
 	return defined && key != nil && key.effect.needless == ""
+}
+
+// isUnknownTLSOption reports whether the name of a Java property may be a setting for TLS of a later ZooKeeper.
+func isUnknownTLSOption(name string) bool {
+	short, prefixed := strings.CutPrefix(name, flagPrefix)
+	return prefixed && isTLSKey(short) && zooKeyNamed(short) == nil
 }
 
 // UnsupportedOption reports whether an option like -Da is a setting of ZooKeeper that has no effect
@@ -447,6 +453,9 @@ func (z *zooCfg) collectFlags(flags []property) {
 			// It is for Java itself.
 		case key == nil:
 			z.warn(p, "unknown key", "")
+			if isTLSKey(name) {
+				z.unknownTLSKeys = append(z.unknownTLSKeys, p)
+			}
 		case key.readFrom == inFile:
 			z.warn(p, "ZooKeeper and this server read this key only in zoo.cfg", "write "+property{key: short, value: p.value}.shown()+" there")
 		case key.readFrom == asFlag && prefixed:

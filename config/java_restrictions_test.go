@@ -109,3 +109,42 @@ const (
 	autocreateGuard = "if [[ -n $ZOO_DATADIR_AUTOCREATE_DISABLE ]]; then\n  if [[ ! -d $ZOO_DATADIR/version-2 ]]; then\n    exit 1\n  fi\n"
 	autocreateFlag  = `  flags=("-Dzookeeper.datadir.autocreate=false" "${flags[@]}")`
 )
+
+func TestUnknownRestrictionsOfTLSStopATakeover(t *testing.T) {
+	const forClients, revocation = "secureClientPort=2281\nssl.keyStore.location=a.pem\n", "-Dcom.sun.net.ssl.checkRevocation=true"
+	for _, test := range []struct {
+		lines, option string
+		unmet         int
+	}{
+		{forClients, "", 0},
+		{forClients + "ssl.pinned=x", "", 1},
+		{forClients + "ssl.quorum.pinned=x", "", 1},
+		{forClients + "zookeeper.ssl.pinned=x", "", 1},
+		{forClients, "-Dzookeeper.ssl.pinned=x", 1},
+		{forClients + "pinned=x", "-Dssl.pinned=x", 0},
+		{"ssl.pinned=x", "-Dzookeeper.ssl.other=x", 0},
+		{forClients, revocation, 1},
+		{forClients + "ssl.crl=false", revocation, 0},
+		{"", revocation, 0},
+	} {
+		c, _ := loadInstallation(t, test.lines, map[string]string{"conf/a.pem": "", "conf/java.env": "SERVER_JVMFLAGS=" + test.option})
+		require.Len(t, c.Unmet, test.unmet, test)
+	}
+}
+
+func TestEachRoleOfTLSHasItsStores(t *testing.T) {
+	const shared = "secureClientPort=2281\nssl.keyStore.location=own\nssl.keyStore.password=first\nssl.trustStore.location=ca\n"
+	files := map[string]string{"conf/own": "", "conf/ca": "", "conf/dials": "", "conf/clients": ""}
+	stores := func(c *Certificates) []string {
+		return []string{filepath.Base(c.Certificate), c.Password, filepath.Base(c.Trusted), c.TrustedPassword}
+	}
+	c, _ := loadInstallation(t, shared, files)
+	require.Equal(t, stores(c.TLS.Accepting()), stores(c.TLS.Dialing()))
+	require.Empty(t, c.RoleKeys)
+
+	c, _ = loadInstallation(t, shared+"ssl.client.keyStore.location=dials\nssl.server.trustStore.location=clients\n"+
+		"ssl.server.trustStore.password=second", files)
+	require.Equal(t, []string{"own", "first", "clients", "second"}, stores(c.TLS.Accepting()))
+	require.Equal(t, []string{"dials", "", "ca", ""}, stores(c.TLS.Dialing()))
+	require.Len(t, c.RoleKeys, 2)
+}

@@ -122,17 +122,18 @@ func isGuardedBy(variable string, before []string) bool {
 func restrictsTLSOrLogins(p property) bool {
 	name := strings.Replace(strings.TrimPrefix(p.key, "-D"+flagPrefix), "ssl.quorum.", "ssl.", 1)
 	switch name {
-	case "ssl.protocol", "ssl.enabledProtocols", "ssl.ciphersuites", "ssl.trustStore.location", "ssl.context.supplier.class", "-D" + javaTrustKey:
+	case "ssl.protocol", "ssl.enabledProtocols", "ssl.ciphersuites", "ssl.trustStore.location", "ssl.server.trustStore.location",
+		"ssl.context.supplier.class", "-D" + javaTrustKey:
 		return true
 	case "ssl.authProvider":
 		return p.value != "x509"
 	case "sessionRequireClientSASLAuth", "enforce.auth.enabled", "ssl.crl", "ssl.ocsp", "ssl.clientHostnameVerification",
-		"admin.forceHttps", "admin.needClientAuth":
+		"admin.forceHttps", "admin.needClientAuth", "-D" + javaRevocationKey:
 		return !strings.EqualFold(p.value, "false") // it may be a variable
 	case "DigestAuthenticationProvider.enabled":
 		return !strings.EqualFold(p.value, "true")
 	}
-	return false
+	return isUnknownTLSOption(strings.TrimPrefix(p.key, "-D"))
 }
 
 // isReplaced reports whether the zoo.cfg or an option in force sets what an option of a script sets.

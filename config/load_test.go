@@ -61,6 +61,7 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.JoinWithoutTokenSet] = true
 	reached[&c.IgnoredWords] = true
 	reached[&c.Unmet] = true
+	reached[&c.RoleKeys] = true
 	reached[&c.SASL.InheritsLogins] = true // only a zoo.cfg sets it
 	reached[&c.SASL.EarlierLogins] = true  // the data directory decides it
 	reached[&c.TextOnly] = true            // only a check sets it

@@ -15,7 +15,7 @@ func stagedReader(staged *staging.Folder) func(string) ([]byte, error) {
 // inputFiles returns the fields that name a file which the server reads, but never writes.
 func (c *Config) inputFiles() []*string {
 	return slices.Concat([]*string{&c.Nodes, &c.AccessFile, &c.SASL.JAASFile, &c.SASL.Keytab, &c.ServerTLS.SecretFile},
-		c.TLS.paths(), c.ServerTLS.paths(), c.HTTPTLS.paths(), c.AdminTLS.paths())
+		c.TLS.paths(), c.TLS.rolePaths(), c.ServerTLS.paths(), c.ServerTLS.rolePaths(), c.HTTPTLS.paths(), c.AdminTLS.paths())
 }
 
 // useStaged makes the settings name the staged versions of their files. The folder may be nil.

@@ -112,7 +112,7 @@ func TestJavasSwitchForRevocationGetsAWarning(t *testing.T) {
 	for value, want := range map[string]int{"true": 1, "false": 0} {
 		z := newZooCfg("z")
 		z.collectFlags([]property{{key: "-Dcom.sun.net.ssl.checkRevocation", value: value}})
-		z.warnOfRevocation()
+		z.checkRevocation()
 		require.Len(t, z.warnings, want)
 	}
 }

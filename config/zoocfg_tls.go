@@ -53,8 +53,10 @@ func (z *zooCfg) finishTLS(read func(string) ([]byte, error)) {
 	if s := &z.config.ServerTLS; s.Enabled || s.Unified {
 		z.defaultTrust(&s.Certificates, read)
 	}
-	z.warnOfRevocation()
-	locate(z.file, clientTLS.paths(), z.config.ServerTLS.paths())
+	z.checkRevocation()
+	z.checkUnknownTLSKeys()
+	z.noteRoles()
+	locate(z.file, clientTLS.paths(), clientTLS.rolePaths(), z.config.ServerTLS.paths(), z.config.ServerTLS.rolePaths())
 }
 
 // checkTLSProvider reports a Java class that decides which certificates may log in.
@@ -72,12 +74,58 @@ func (z *zooCfg) checkTLSProvider() {
 	}
 }
 
-// warnOfRevocation warns that Java's own switch for revocation lists has no effect. Unlike ssl.crl, it does not prevent
-// the start, because ZooKeeper 3.9 ignores it too.
-func (z *zooCfg) warnOfRevocation() {
-	if p := z.system["com.sun.net.ssl.checkRevocation"]; strings.EqualFold(p.value, "true") {
-		z.warn(p, "no effect: this server does not check whether certificates were revoked",
-			"if a key has leaked, replace the CA; see docs/operate/certificates.md")
+// prefixesInUse returns the prefixes of the keys whose TLS is on.
+func (z *zooCfg) prefixesInUse() (prefixes []string) {
+	if z.config.TLS.Enabled() {
+		prefixes = append(prefixes, "ssl.")
+	}
+	if s := &z.config.ServerTLS; s.Enabled || s.Unified {
+		prefixes = append(prefixes, "ssl.quorum.")
+	}
+	return prefixes
+}
+
+// javaRevocationKey is Java's own switch for revocation lists. ZooKeeper 3.10 takes it as the default of ssl.crl.
+const javaRevocationKey = "com.sun.net.ssl.checkRevocation"
+
+func (z *zooCfg) checkRevocation() {
+	p := z.system[javaRevocationKey]
+	if !strings.EqualFold(p.value, "true") {
+		return
+	}
+	const what = "this server does not check whether certificates were revoked"
+	if slices.ContainsFunc(z.prefixesInUse(), func(prefix string) bool { return z.values[prefix+"crl"].key == nil }) {
+		z.cannotObey(p, what, "if a certificate was revoked, replace the CA, as docs/operate/certificates.md explains; then remove the option")
+	} else {
+		z.warn(p, "no effect: "+what, "if a key has leaked, replace the CA; see docs/operate/certificates.md")
+	}
+}
+
+// isTLSKey reports whether a key, with or without flagPrefix, is below "ssl.".
+func isTLSKey(key string) bool { return strings.HasPrefix(strings.TrimPrefix(key, flagPrefix), "ssl.") }
+
+// checkUnknownTLSKeys stops a takeover, because a later ZooKeeper may refuse clients by a key that this server does not know.
+func (z *zooCfg) checkUnknownTLSKeys() {
+	if len(z.prefixesInUse()) == 0 {
+		return
+	}
+	for _, p := range z.unknownTLSKeys {
+		z.config.Unmet.add(p.file, p.line, p.shown(), "this server does not know this key, which may restrict who connects",
+			"correct it, or remove it if ZooKeeper does not need it")
+	}
+}
+
+// noteRoles lists the keys in use that give a role its own store.
+func (z *zooCfg) noteRoles() {
+	for _, prefix := range z.prefixesInUse() {
+		for _, role := range []struct{ key, effect string }{
+			{"client.keyStore.location", "the server dials with this certificate"},
+			{"server.trustStore.location", "only these authorities verify those who connect"},
+		} {
+			if v := z.values[prefix+role.key]; v.value != "" {
+				z.config.RoleKeys.add(v.file, v.line, v.shown(), role.effect, "")
+			}
+		}
 	}
 }
 

@@ -147,6 +147,9 @@ func (c *ZooClient) readTLS(settings javaProperties) error {
 	ssl := func(key string) string { return settings["zookeeper.ssl."+key].value }
 	c.TLS = Certificates{Certificate: ssl("keyStore.location"), Password: ssl("keyStore.password"), PasswordFile: ssl("keyStore.passwordPath"),
 		Trusted: ssl("trustStore.location"), TrustedPassword: ssl("trustStore.password"), TrustedPasswordFile: ssl("trustStore.passwordPath")}
+	roles := Roles{DialCertificate: ssl("client.keyStore.location"), DialPassword: ssl("client.keyStore.password"),
+		DialPasswordFile: ssl("client.keyStore.passwordPath")}
+	c.TLS = *roles.dialing(c.TLS)
 	c.Warnings = append(c.Warnings, settings.defaultTrust(&c.TLS, readFile)...)
 	c.AnyHost = ssl("hostnameVerification") != "" && !isTrue("zookeeper.ssl.hostnameVerification")
 	if versions := cmp.Or(ssl("enabledProtocols"), ssl("protocol")); strings.Contains(versions, "TLSv1.3") && !strings.Contains(versions, "TLSv1.2") {

@@ -56,11 +56,26 @@ func TableAwaitsUpgrade(file string) bool {
 // withUpgrade adds the findings of checkUpgrade to those of a check, and lists each only once.
 func (p *Plan) withUpgrade(ctx context.Context, warnings config.Problems, err error) (config.Problems, error) {
 	refusals, changes := p.checkUpgrade(ctx)
+	changes = append(changes, p.keysThatTakeEffect()...)
 	warnings = slices.DeleteFunc(warnings, func(w config.Problem) bool { return slices.Contains(refusals, w) || slices.Contains(changes, w) })
 	if len(refusals) > 0 {
 		err = slices.Concat(ProblemsIn(err), refusals)
 	}
 	return append(warnings, changes...), err
+}
+
+// keysThatTakeEffect names the keys for TLS that the release which has used the data directory last has ignored.
+func (p *Plan) keysThatTakeEffect() (all config.Problems) {
+	const lastMinorWithoutRoles = 17
+	version, minor, _ := earlierRelease(p.Config.Data)
+	if minor == 0 || minor > lastMinorWithoutRoles {
+		return nil
+	}
+	for _, key := range p.Config.RoleKeys {
+		key.What = fmt.Sprintf("zabkeeper %s ignores this key; after the upgrade, %s", version, key.What)
+		all = append(all, key)
+	}
+	return all
 }
 
 // checkUpgrade names the settings whose meaning changes if an earlier release has used the data directory last. While that

@@ -24,6 +24,10 @@ func unexpandedPasswords(c *config.Config) (warnings config.Problems) {
 		passwords[table+".password"] = files.Password
 		passwords[table+".trusted_password"] = files.TrustedPassword
 	}
+	for table, roles := range map[string]*config.Roles{"tls": &c.TLS.Roles, "server_tls": &c.ServerTLS.Roles} {
+		passwords[table+".dial_password"] = roles.DialPassword
+		passwords[table+".accept_trusted_password"] = roles.AcceptTrustedPassword
+	}
 	for _, key := range slices.Sorted(maps.Keys(passwords)) {
 		if passwords[key] != "" && sasl.IsPlaceholder(passwords[key]) {
 			warnings = append(warnings, config.Problem{

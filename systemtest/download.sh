@@ -9,7 +9,7 @@ versions=$(awk -F ' *[|] *' '$3 ~ /^[0-9a-f]+$/ { print $2 }' ../CHANGELOG.md)
 
 echo "Downloading ZooKeeper and its C client, and building the last release, unless they are there"
 clients/build_c_client.sh >/dev/null
-for version in 3.9.6 3.9.7; do compatibility/zookeeper_jars.sh $version >/dev/null; done
+for version in 3.9.6 3.9.7 3.10.0; do compatibility/zookeeper_jars.sh $version >/dev/null; done
 # Some tests need the last release without stamps and without rules for Kerberos, and the last one without format 3.
 for version in "$(head -n 1 <<<"$versions")" 0.7.0 0.8.0; do upgrades/build_release.sh "$version" >/dev/null; done
 [ "${1:-full}" = full ] || exit 0

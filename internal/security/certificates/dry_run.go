@@ -27,7 +27,10 @@ func (m *Manager) Rehearse(ctx context.Context, host string) error {
 	defer cancel()
 	// This configuration skips Options.CheckClient, which needs a real connection. Skipping it hides no failure,
 	// because it accepts every certificate that is valid for the host.
-	server := m.server.Clone()
+	acceptor := cmp.Or(m.acceptor, m)
+	acceptor.mu.Lock()
+	server := acceptor.server.Clone()
+	acceptor.mu.Unlock()
 	return m.handshakeInMemory(ctx, server, m.clientFor(host, func(c *x509.Certificate) error {
 		if host == "" {
 			return nil
@@ -81,10 +84,12 @@ func (m *Manager) handshakeInMemory(ctx context.Context, server, client *tls.Con
 	_ = clientEnd.Close()
 	serverErr := <-serverDone
 	if op, is := errors.AsType[*net.OpError](clientErr); clientErr != nil && (!is || op.Op != "remote error") {
-		return fmt.Errorf("the certificate %s does not work for accepting connections: %w", m.options.Certificate, cause(clientErr))
+		return fmt.Errorf("the certificate %s does not work for accepting connections: %w",
+			cmp.Or(m.acceptor, m).options.Certificate, cause(clientErr))
 	}
 	if err := cmp.Or(serverErr, clientErr); err != nil {
-		return fmt.Errorf("the certificate %s does not work for connecting to other servers: %w", m.options.Certificate, cause(err))
+		return fmt.Errorf("the certificate %s does not work for connecting to other servers: %w",
+			cmp.Or(m.dialer, m).options.Certificate, cause(err))
 	}
 	return nil
 }
@@ -123,7 +128,8 @@ func cause(err error) error {
 		err = failed.Err
 	}
 	if invalid, is := errors.AsType[x509.CertificateInvalidError](err); is && invalid.Reason == x509.IncompatibleUsage {
-		return errors.New("its extended key usage does not allow that; between servers it needs both serverAuth and clientAuth")
+		return errors.New("its extended key usage does not allow that; between servers it needs both serverAuth and clientAuth, " +
+			"unless there is a second certificate for dialing")
 	}
 	if isWeaklySigned(err) {
 		return errWeakSignature

@@ -57,6 +57,8 @@ type Options struct {
 type Manager struct {
 	options    Options
 	sharedHost string // with FromSecret, the host name in the certificates of all servers; otherwise empty
+	// After NewForRoles, each of the two Managers points to the other. Both are nil if one Manager has both roles.
+	dialer, acceptor *Manager
 
 	mu           sync.Mutex
 	lastCheck    time.Time // when the files were last checked
@@ -298,6 +300,9 @@ func (m *Manager) Client(host string) *tls.Config {
 
 // clientFor is Client with another check of the names in the server's certificate.
 func (m *Manager) clientFor(host string, checkNames func(*x509.Certificate) error) *tls.Config {
+	if m.dialer != nil {
+		return m.dialer.clientFor(host, checkNames)
+	}
 	m.refresh()
 	m.mu.Lock()
 	defer m.mu.Unlock()

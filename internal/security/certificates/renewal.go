@@ -86,7 +86,7 @@ func (m *Manager) dryRunAsAny(hosts []string) (err error) {
 // copyWith returns a copy of the Manager with another certificate, for a dry run. The copy does not reload the files.
 // mu is held.
 func (m *Manager) copyWith(own *tls.Certificate) *Manager {
-	c := &Manager{options: m.options, roots: m.roots, lastCheck: time.Now().Add(time.Hour)}
+	c := &Manager{options: m.options, roots: m.roots, dialer: m.dialer, acceptor: m.acceptor, lastCheck: time.Now().Add(time.Hour)}
 	c.use(own)
 	return c
 }

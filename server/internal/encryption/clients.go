@@ -19,7 +19,7 @@ func ClientOptions(c *config.Config) (*certificates.Options, error) {
 	if !c.TLS.DemandedOfOthers() {
 		return nil, nil
 	}
-	files := &c.TLS.Certificates
+	files := c.TLS.Dialing()
 	password, trustedPassword, err := files.Passwords()
 	if err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func ClientDialer(c *config.Config) (client.Dialer, error) {
 
 // ProbeDialer returns how a health check on this machine connects to a server that accepts only TLS.
 func ProbeDialer(c *config.Config) (client.Dialer, error) {
-	certs, err := (&Keys{Config: c, Log: zerolog.Nop()}).forClients(&c.TLS.Certificates)
+	certs, err := (&Keys{Config: c, Log: zerolog.Nop()}).forClients(c.TLS.Dialing(), nil)
 	if err != nil {
 		return nil, err
 	}

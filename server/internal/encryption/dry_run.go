@@ -21,15 +21,15 @@ func DryRun(ctx context.Context, c *config.Config, t *config.Table, host string)
 	}}
 	var forClients []*config.Certificates // the certificates that clients see
 	if c.TLS.Enabled() {
-		forClients = append(forClients, &c.TLS.Certificates)
+		forClients = append(forClients, c.TLS.Accepting())
 	}
 	for _, h := range []*config.HTTPS{&c.HTTPTLS, &c.AdminTLS} {
 		if h.Address != "" {
-			forClients = append(forClients, h.Effective(&c.TLS.Certificates))
+			forClients = append(forClients, h.Effective(c.TLS.Accepting()))
 		}
 	}
 	for _, files := range forClients {
-		certs, err := k.forClients(files)
+		certs, err := k.forClients(files, nil)
 		if err != nil {
 			continue
 		}

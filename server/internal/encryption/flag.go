@@ -61,6 +61,7 @@ func (f Flag) Use(c *config.Config, t *config.Table) {
 		use.Certificate, use.Key, use.Trusted = f.Staged.Path(files.Certificate), f.Staged.Path(files.Key), f.Staged.Path(files.Trusted)
 		use.Password, use.PasswordFile, use.TrustedPassword, use.TrustedPasswordFile = "", "", "", "" // they were for the old files
 	}
+	s.Roles, c.TLS.Roles = config.Roles{}, config.Roles{}
 	s.VersionMin, s.Clients = "1.3", "need"
 	c.TLS.Unified = c.TLS.Unified || c.TLS.UnifiedIgnored
 	c.TLS.RequiredRemotely = !c.TLS.Unified
@@ -155,11 +156,15 @@ func (f Flag) replacedFiles(c *config.Config) (warnings config.Problems) {
 	}
 	warn("server_tls.certificate", c.ServerTLS.Certificate)
 	warn("server_tls.trusted", c.ServerTLS.Trusted)
+	warn("server_tls.dial_certificate", c.ServerTLS.DialCertificate)
+	warn("server_tls.accept_trusted", c.ServerTLS.AcceptTrusted)
 	if f.namesSecret() {
 		warn("server_tls.secret_file", c.ServerTLS.SecretFile)
 	} else {
 		warn("tls.certificate", c.TLS.Certificate)
 		warn("tls.trusted", c.TLS.Trusted)
+		warn("tls.dial_certificate", c.TLS.DialCertificate)
+		warn("tls.accept_trusted", c.TLS.AcceptTrusted)
 	}
 	return warnings
 }

@@ -40,7 +40,7 @@ func (k *Keys) Apply(o *node.Options, t *config.Table) error {
 	c := k.Config
 	o.Certificates = k.expiries
 	if c.TLS.Enabled() {
-		certs, err := k.forClients(&c.TLS.Certificates, k.checkClientHosts)
+		certs, err := k.forClientPort(k.checkClientHosts)
 		if err != nil {
 			return fmt.Errorf("TLS for clients: %w", err)
 		}
@@ -89,17 +89,26 @@ func (k *Keys) HTTPS(h *config.HTTPS) (node.HTTPS, error) {
 	if h.Address == "" {
 		return node.HTTPS{}, nil
 	}
-	certs, err := k.forClients(h.Effective(&k.Config.TLS.Certificates))
+	certs, err := k.forClients(h.Effective(k.Config.TLS.Accepting()), nil)
 	if err != nil {
 		return node.HTTPS{}, fmt.Errorf("TLS for %s: %w", h.Address, err)
 	}
 	return node.HTTPS{Address: h.Address, Wrap: certs.Listener}, nil
 }
 
+// forClientPort opens the certificates of [tls], for both roles.
+func (k *Keys) forClientPort(changes ...func(*certificates.Options)) (*certificates.Manager, error) {
+	t := &k.Config.TLS
+	if t.Differ() {
+		return k.forClients(t.Accepting(), t.Dialing(), changes...)
+	}
+	return k.forClients(&t.Certificates, nil, changes...)
+}
+
 // forClients opens certificates that clients see. An expired one does not keep the server from starting, because the
 // cluster and other clients may need it.
-func (k *Keys) forClients(c *config.Certificates, changes ...func(*certificates.Options)) (*certificates.Manager, error) {
-	return k.loadCertificates(c, func(o *certificates.Options) {
+func (k *Keys) forClients(c, dialing *config.Certificates, changes ...func(*certificates.Options)) (*certificates.Manager, error) {
+	return k.loadCertificates(c, dialing, func(o *certificates.Options) {
 		for _, change := range changes {
 			change(o)
 		}
@@ -131,7 +140,11 @@ func (k *Keys) forServers(s *config.ServerTLS, t *config.Table) (*certificates.M
 		return certificates.FromSecret(s.SecretFile, logReload(s.SecretFile, k.Log))
 	}
 	servers := serverNames{c: k.Config, table: t, node: k.Node}
-	return k.loadCertificates(&s.Certificates, func(o *certificates.Options) {
+	var dialing *config.Certificates
+	if s.Differ() {
+		dialing = s.Dialing()
+	}
+	return k.loadCertificates(s.Accepting(), dialing, func(o *certificates.Options) {
 		if s.CheckHosts {
 			o.CheckClient = servers.checkCaller
 		}
@@ -142,11 +155,27 @@ func (k *Keys) forServers(s *config.ServerTLS, t *config.Table) (*certificates.M
 	})
 }
 
-func (k *Keys) loadCertificates(c *config.Certificates, change func(*certificates.Options)) (*certificates.Manager, error) {
-	own, trusted, err := c.Passwords()
+// loadCertificates opens the stores c. They serve both roles if dialing is nil.
+func (k *Keys) loadCertificates(c, dialing *config.Certificates, change func(*certificates.Options)) (certs *certificates.Manager, _ error) {
+	o, err := k.options(c, change)
 	if err != nil {
 		return nil, err
 	}
+	if dialing == nil {
+		certs, err = certificates.New(o)
+	} else if forDialing, optionsErr := k.options(dialing, change); optionsErr != nil {
+		err = optionsErr
+	} else {
+		certs, err = certificates.NewForRoles(o, forDialing)
+	}
+	if err == nil {
+		k.managers = append(k.managers, certs.Roles()...)
+	}
+	return certs, err
+}
+
+func (k *Keys) options(c *config.Certificates, change func(*certificates.Options)) (certificates.Options, error) {
+	own, trusted, err := c.Passwords()
 	o := certificates.Options{
 		Certificate:     c.Certificate,
 		Key:             c.Key,
@@ -160,11 +189,7 @@ func (k *Keys) loadCertificates(c *config.Certificates, change func(*certificate
 		Skipped:         k.skip,
 	}
 	change(&o)
-	certs, err := certificates.New(o)
-	if err == nil {
-		k.managers = append(k.managers, certs)
-	}
-	return certs, err
+	return o, err
 }
 
 func (k *Keys) skip(why error) {

@@ -13,7 +13,7 @@ import (
 
 // LoadOwnDialer returns a dialer for client ports that presents the server's own certificate (mTLS).
 func LoadOwnDialer(c *config.Config) (client.Dialer, error) {
-	certs, err := (&Keys{Config: c, Log: zerolog.Nop()}).loadCertificates(&c.TLS.Certificates, func(*certificates.Options) {})
+	certs, err := (&Keys{Config: c, Log: zerolog.Nop()}).loadCertificates(c.TLS.Dialing(), nil, func(*certificates.Options) {})
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/node"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -96,7 +97,7 @@ func TestReturnConnectionNeedsAToken(t *testing.T) {
 			Incarnation: [16]byte{1},
 			Row:         fmt.Sprintf("server.%d=127.0.0.1:1:2", replica.HelperNumbers),
 			CallsOnly:   true,
-			Peers:       []peer.Peer{{ID: 1, Places: []peer.Place{{ServerAddress: self.Ensemble()[0].ElectionAddress()}}}},
+			Peers:       []addressing.Contact{{ID: 1, Places: []addressing.Place{{ServerAddress: self.Ensemble()[0].ElectionAddress()}}}},
 			Handler:     &got,
 		})
 		require.NoError(t, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/migration/standin"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
@@ -50,9 +51,9 @@ func testFounding(t *testing.T, differ bool) {
 	ended := make(chan error, 2)
 	for i, o := range all {
 		self, other := zxid.ServerID(i+1), zxid.ServerID(2-i)
-		at := peer.Place{ServerAddress: ports[1-i][0].Addr().String(), LeaderAddress: ports[1-i][1].Addr().String()}
+		at := addressing.Place{ServerAddress: ports[1-i][0].Addr().String(), LeaderAddress: ports[1-i][1].Addr().String()}
 		e := &Ensemble{Tick: time.Second, Leader: func(zxid.ServerID) {}, Network: peer.Options{Self: self, Log: zerolog.Nop(),
-			ServerListener: ports[i][0], LeaderListener: ports[i][1], Peers: []peer.Peer{{ID: other, Places: []peer.Place{at}}}}}
+			ServerListener: ports[i][0], LeaderListener: ports[i][1], Peers: []addressing.Contact{{ID: other, Places: []addressing.Place{at}}}}}
 		for n := range 3 {
 			e.Members = append(e.Members, zab.Member{ID: zxid.ServerID(n + 1), Voter: true, Vote: quorum.Vote{Weight: 1}})
 		}

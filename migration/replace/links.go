@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/leaderport"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -97,7 +98,7 @@ func (l *links) dial(isZooKeeper func(zxid.ServerID) bool) {
 		return
 	}
 	l.lastDialAt = time.Now()
-	others := slices.DeleteFunc(slices.Clone(l.ensemble.Network.Peers), func(p peer.Peer) bool { return isZooKeeper(p.ID) })
+	others := slices.DeleteFunc(slices.Clone(l.ensemble.Network.Peers), func(p addressing.Contact) bool { return isZooKeeper(p.ID) })
 	l.transport.SetPeers(others)
 	for _, p := range others {
 		if _, ok := l.linked[p.ID]; !ok && p.ID > l.ensemble.Network.Self {
@@ -269,7 +270,7 @@ func (l *links) Messages(id zab.LinkID, all []*zab.Message) {
 }
 
 // addressesOf returns where another server listens; nil if it is not a member.
-func (e *Ensemble) addressesOf(id zxid.ServerID) []peer.Place {
+func (e *Ensemble) addressesOf(id zxid.ServerID) []addressing.Place {
 	for _, p := range e.Network.Peers {
 		if p.ID == id {
 			return p.Places

@@ -17,6 +17,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/storage/zkfiles"
@@ -142,7 +143,7 @@ func start(t *testing.T, id zxid.ServerID, answer func(standin.Vote) standin.Vot
 	require.NoError(t, err)
 	e := &Ensemble{Tick: time.Second, Leader: func(id zxid.ServerID) { leaders <- id },
 		Network: peer.Options{Self: standInID, Log: zerolog.Nop(), ServerListener: own[0], LeaderListener: own[1],
-			Peers: []peer.Peer{{ID: id, Places: []peer.Place{{ServerAddress: z.votes.Addr().String(), LeaderAddress: z.quorum.Addr().String()}}}}}}
+			Peers: []addressing.Contact{{ID: id, Places: []addressing.Place{{ServerAddress: z.votes.Addr().String(), LeaderAddress: z.quorum.Addr().String()}}}}}}
 	for n := range 3 {
 		e.Members = append(e.Members, zab.Member{ID: zxid.ServerID(n + 1), Voter: true, Vote: quorum.Vote{Weight: 1}})
 	}

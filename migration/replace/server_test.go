@@ -17,6 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
@@ -36,9 +37,9 @@ func idleStandIn(t *testing.T) *server {
 	for n := range 3 {
 		srv.ensemble.Members = append(srv.ensemble.Members, zab.Member{ID: zxid.ServerID(n + 1), Voter: true, Vote: quorum.Vote{Weight: 1}})
 	}
-	silent := peer.Place{ServerAddress: listen(t).Addr().String(), LeaderAddress: listen(t).Addr().String()}
+	silent := addressing.Place{ServerAddress: listen(t).Addr().String(), LeaderAddress: listen(t).Addr().String()}
 	srv.ensemble.Network = peer.Options{Self: standInID, Log: srv.Log, ServerListener: listen(t), LeaderListener: listen(t),
-		Peers: []peer.Peer{{ID: 1, Places: []peer.Place{silent}}}}
+		Peers: []addressing.Contact{{ID: 1, Places: []addressing.Place{silent}}}}
 	srv.core = standin.New(standin.Options{Self: standInID, Members: srv.ensemble.Members}, standin.Disk{})
 	srv.ctx, srv.stop = context.WithCancel(t.Context())
 	require.NoError(t, srv.open())
@@ -218,9 +219,9 @@ func TestReadsOnce(t *testing.T) {
 	const otherID = 3
 	addressMismatch := &replica.MisconfiguredError{Err: errors.New("known as a")}
 	network := func(self, to zxid.ServerID, own, others []net.Listener) peer.Options {
-		at := peer.Place{ServerAddress: others[0].Addr().String(), LeaderAddress: others[1].Addr().String()}
+		at := addressing.Place{ServerAddress: others[0].Addr().String(), LeaderAddress: others[1].Addr().String()}
 		return peer.Options{Self: self, TableHash: uint64(self), Log: zerolog.Nop(), ServerListener: own[0], LeaderListener: own[1],
-			Peers: []peer.Peer{{ID: to, Places: []peer.Place{at}}}}
+			Peers: []addressing.Contact{{ID: to, Places: []addressing.Place{at}}}}
 	}
 	here, there := []net.Listener{listen(t), listen(t)}, []net.Listener{listen(t), listen(t)}
 	other := &links{}

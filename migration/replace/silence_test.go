@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/migration/standin"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -49,11 +50,11 @@ func (s *server) closesLinkWithin(d time.Duration) bool {
 func linkedStandIn(t *testing.T) (*server, zab.LinkID) {
 	srv := idleStandIn(t)
 	srv.state = newState(tree.NewLoader().Tree())
-	at := peer.Place{
+	at := addressing.Place{
 		ServerAddress: srv.ensemble.Network.ServerListener.Addr().String(),
 		LeaderAddress: srv.ensemble.Network.LeaderListener.Addr().String(),
 	}
-	network := peer.Options{Self: 1, Peers: []peer.Peer{{ID: standInID, Places: []peer.Place{at}}}}
+	network := peer.Options{Self: 1, Peers: []addressing.Contact{{ID: standInID, Places: []addressing.Place{at}}}}
 	other := &links{}
 	require.NoError(t, other.open(&Ensemble{Network: network}, nil))
 	t.Cleanup(func() { _ = other.close() })

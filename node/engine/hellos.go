@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -56,7 +58,7 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 		e.Post(e.refreshPeers)
 	}
 	if verdict.Moved {
-		e.Post(func() { e.noteRow(hello.Server, hello.Row) })
+		e.Post(func() { e.noteRow(hello.Server, hello.At) })
 	}
 	if verdict.MayReplaceLost {
 		e.checkTable(hello.Server, hello.TableHash)
@@ -67,6 +69,7 @@ func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
 
 // verifiedHello returns a hello for the roster, with the permission that its proof gives.
 func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
+	at, _ := addressing.Announced(h.Row) // the roster refuses a guest without addresses
 	hello := &roster.Hello{
 		Server:      h.Server,
 		Incarnation: h.Incarnation,
@@ -76,7 +79,7 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 		Cluster:     h.Cluster,
 		TableHash:   h.TableHash,
 		TableText:   h.TableText,
-		Row:         h.Row,
+		At:          at,
 		Removed:     h.Removed,
 		Dialled:     h.Dialled,
 		Address:     h.ServerAddress,
@@ -175,14 +178,16 @@ func (e *Engine) noteConnection(h *peer.Hello) {
 		e.members.tableFile.Store(nil)
 	}
 	if h.Dialled || h.Cluster != [16]byte{} { // a caller without data may belong to another cluster
-		e.noteRow(h.Server, h.Row)
+		if at, hasAddresses := addressing.Announced(h.Row); hasAddresses {
+			e.noteRow(h.Server, at)
+		}
 	}
 }
 
 // noteRow handles the line of /zookeeper/config that a server announces for itself. The server may have a new address.
-func (e *Engine) noteRow(id zxid.ServerID, line string) {
+func (e *Engine) noteRow(id zxid.ServerID, at wire.EnsembleServer) {
 	var isNew bool
-	e.members.roster.change(func(r *roster.Roster) { isNew = r.Announce(id, line) })
+	e.members.roster.change(func(r *roster.Roster) { isNew = r.Announce(id, at) })
 	if isNew {
 		e.refreshPeers()
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -24,7 +25,7 @@ func TestOnlyAnObserverKeepsConnectionsOpen(t *testing.T) {
 		own := func(o *Options) { o.Self.Voter, o.Replica.Zab.Table[0].Voter = votes, votes }
 		m := bootMachine(t, vfs.NewMemory(), own, tableRow(1), tableRow(2))
 		transport := &keptOpen{calls: map[zxid.ServerID]int{}}
-		transport.list = []peer.Peer{{ID: 2}}
+		transport.list = []addressing.Contact{{ID: 2}}
 		m.e.SetTransport(transport)
 		m.run(4 * peer.KeepOpenEvery)
 		if votes {

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/internal/state"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/node/replica"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -80,7 +80,7 @@ func (m *membership) init(e *Engine) {
 	}
 	m.roster.roster = roster.New(o.roster())
 	m.roster.change(func(r *roster.Roster) {
-		r.Announce(o.Self.ID, o.Self.Line())
+		r.Announce(o.Self.ID, o.Self.At)
 		r.Configure(m.committed, core.InForce(), e.peers.Hears)
 		r.NoteCommitted(core.ConfigurationZxid())
 	})
@@ -102,10 +102,10 @@ func (o *Options) roster() roster.Options {
 	}
 }
 
-func contactsOf(table []Member) (contacts []roster.Contact) {
+func contactsOf(table []Member) (contacts []addressing.Contact) {
 	for _, m := range table {
-		at := roster.Place{ServerAddress: m.ServerAddress, LeaderAddress: m.LeaderAddress}
-		contacts = append(contacts, roster.Contact{ID: m.ID, Places: []roster.Place{at}})
+		at := addressing.Place{ServerAddress: m.ServerAddress, LeaderAddress: m.LeaderAddress}
+		contacts = append(contacts, addressing.Contact{ID: m.ID, Places: []addressing.Place{at}})
 	}
 	return contacts
 }
@@ -135,7 +135,7 @@ func mixesAddresses(current, next []zab.Member) bool {
 	for _, m := range next {
 		if !slices.ContainsFunc(current, func(c zab.Member) bool { return memberlist.SameAddresses(c.Address, m.Address) }) {
 			adds = true
-		} else if at, err := wire.ParseEnsembleServer(m.Line()); err == nil && !at.Addresses()[0].Anywhere() {
+		} else if at, hasAddresses := addressing.Stored(&m); hasAddresses && !at.Addresses()[0].Anywhere() {
 			keeps = true
 		}
 	}
@@ -171,7 +171,7 @@ func (e *Engine) refreshPeers() {
 	core := e.replica.Core()
 	e.members.committed = core.Configuration()
 	e.noteOwnVote()
-	var contacts []roster.Contact
+	var contacts []addressing.Contact
 	var listeners []zxid.ServerID
 	e.members.roster.change(func(r *roster.Roster) {
 		r.Configure(core.Configuration(), core.InForce(), e.peers.Hears)
@@ -180,18 +180,7 @@ func (e *Engine) refreshPeers() {
 		listeners = r.Listeners()
 	})
 	e.replica.SetGuests(listeners)
-	e.peers.SetPeers(peersOf(contacts))
-}
-
-func peersOf(contacts []roster.Contact) (peers []peer.Peer) {
-	for _, c := range contacts {
-		p := peer.Peer{ID: c.ID}
-		for _, at := range c.Places {
-			p.Places = append(p.Places, peer.Place(at))
-		}
-		peers = append(peers, p)
-	}
-	return peers
+	e.peers.SetPeers(contacts)
 }
 
 // rosterSweepEvery is how often the roster looks for servers that have left.

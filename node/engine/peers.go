@@ -6,7 +6,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/reuse"
-	"github.com/zabkeeper/zabkeeper/node/peer"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -121,8 +121,8 @@ func (noPeers) Send(zab.LinkID, []zab.Message)                {}
 func (noPeers) SendNow(zab.LinkID, []zab.Message)             {}
 func (noPeers) Dial(zxid.ServerID)                            {}
 func (noPeers) CloseLink(zab.LinkID)                          {}
-func (noPeers) Peers() []peer.Peer                            { return nil }
-func (noPeers) SetPeers([]peer.Peer)                          {}
+func (noPeers) Peers() []addressing.Contact                   { return nil }
+func (noPeers) SetPeers([]addressing.Contact)                 {}
 func (noPeers) KeepOpen(zxid.ServerID)                        {}
 func (noPeers) Hears(zxid.ServerID) bool                      { return false }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/system/product"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -36,7 +37,7 @@ func TestSenderFollowsTheMachineThatSends(t *testing.T) {
 	one, former, replacement := all[0], all[1], all[2]
 	peers := one.opt.Peers
 	replacement.opt.Self = 2
-	one.opt.Peers = []Peer{{ID: 2, Places: []Place{peers[1].Places[0], peers[2].Places[0]}}}
+	one.opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{peers[1].Places[0], peers[2].Places[0]}}}
 	former.opt.Peers = peers[:1]
 	replacement.opt.Peers = peers[:1]
 	one.opt.Greet = func(h *Hello) (replace bool, err error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/network/socket"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
@@ -16,7 +17,7 @@ import (
 // slow or dead peer delays no other server.
 type electionSender struct {
 	t          *Transport
-	peer       Peer
+	peer       addressing.Contact
 	ctx        context.Context // ends when the transport closes or the server is removed from the peers
 	cancel     context.CancelFunc
 	wake       chan struct{}
@@ -38,7 +39,7 @@ type electionSender struct {
 	unsent []byte
 }
 
-func newElectionSender(t *Transport, p Peer) *electionSender {
+func newElectionSender(t *Transport, p addressing.Contact) *electionSender {
 	s := &electionSender{
 		t:          t,
 		peer:       p,

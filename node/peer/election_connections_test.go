@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/network/socket"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -46,7 +47,7 @@ func expectRounds(t *testing.T, c net.Conn, last uint64) {
 
 func TestHeartbeatWakesNoSender(t *testing.T) {
 	near, far := socketPair(t)
-	s := newElectionSender(&Transport{ctx: context.Background()}, Peer{ID: 2})
+	s := newElectionSender(&Transport{ctx: context.Background()}, addressing.Contact{ID: 2})
 	s.allowDirect(socket.NewSender(near))
 	s.send(&election.Message{Kind: election.Heartbeat, From: 1, Round: 1})
 	if len(s.wake) > 0 {
@@ -63,7 +64,7 @@ func TestHeartbeatWakesNoSender(t *testing.T) {
 
 func TestHeartbeatsKeepTheirOrderWhenTheSocketIsFull(t *testing.T) {
 	near, far := socketPair(t)
-	s := newElectionSender(&Transport{ctx: t.Context()}, Peer{ID: 2})
+	s := newElectionSender(&Transport{ctx: t.Context()}, addressing.Contact{ID: 2})
 	near.(*net.TCPConn).SetWriteBuffer(64 << 10)
 	s.allowDirect(socket.NewSender(near))
 	var heard []zxid.ServerID

@@ -17,6 +17,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -153,11 +154,11 @@ func dialWithoutTimeout(ctx context.Context, network, address string) (net.Conn,
 func cluster(t testing.TB, n int) []*server {
 	t.Helper()
 	all := make([]*server, n)
-	var peers []Peer
+	var peers []addressing.Contact
 	for i := range all {
 		s, l := listenLoopback(t), listenLoopback(t)
 		id := zxid.ServerID(i + 1)
-		peers = append(peers, Peer{ID: id, Places: []Place{{s.Addr().String(), l.Addr().String()}}})
+		peers = append(peers, addressing.Contact{ID: id, Places: []addressing.Place{{s.Addr().String(), l.Addr().String()}}})
 		h := newInbox()
 		all[i] = &server{inbox: h, opt: Options{Self: id, Incarnation: zab.Incarnation{byte(id)}, Boot: 1, TableHash: 9, TableText: "table",
 			ServerListener: s, LeaderListener: l, Handler: h, silenceTimeout: time.Hour, Dial: dialWithoutTimeout}}

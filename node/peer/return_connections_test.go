@@ -14,13 +14,14 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/election"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 )
 
 // memberAndCommand returns server 1, and a command with the number 2 that accepts no connection.
 func memberAndCommand(t *testing.T) (member, command *server) {
 	s := cluster(t, 2)
 	member, command = s[0], s[1]
-	member.opt.Peers = []Peer{{ID: 2}}
+	member.opt.Peers = []addressing.Contact{{ID: 2}}
 	member.opt.Dial = func(context.Context, string, string) (net.Conn, error) {
 		t.Error("the member has dialled the command")
 		return nil, net.ErrClosed

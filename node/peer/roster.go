@@ -4,31 +4,22 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Peer is another server.
-type Peer struct {
-	ID zxid.ServerID
-	// Places holds the addresses at which the server may be reached. Several are tried in turn, because the node table
-	// and the configuration in the log may differ while servers move. A peer without an address is never dialled, and
-	// gets its messages on a connection that it opens; see Options.CallsOnly.
-	Places []Place
-}
-
-// Place has the addresses of a server, as "host:port". Names are resolved for every dial.
-type Place struct{ ServerAddress, LeaderAddress string }
-
 // roster holds the servers to connect to. It is replaced, never changed.
 type roster struct {
-	peers   map[zxid.ServerID]Peer
+	peers   map[zxid.ServerID]addressing.Contact
 	senders map[zxid.ServerID]*electionSender
 }
 
 func (r *roster) has(id zxid.ServerID) bool { return r.senders[id] != nil }
 
 // Peers returns the servers of the last SetPeers, in no particular order.
-func (t *Transport) Peers() []Peer { return slices.Collect(maps.Values(t.roster.Load().peers)) }
+func (t *Transport) Peers() []addressing.Contact {
+	return slices.Collect(maps.Values(t.roster.Load().peers))
+}
 
 // Hears reports whether server id is connected to this server's server_port.
 func (t *Transport) Hears(id zxid.ServerID) bool {
@@ -39,11 +30,11 @@ func (t *Transport) Hears(id zxid.ServerID) bool {
 
 // SetPeers sets the other servers. Existing links stay, and so do connections to servers whose addresses have
 // not changed. Connections to the server_port of removed servers are closed.
-func (t *Transport) SetPeers(peers []Peer) {
+func (t *Transport) SetPeers(peers []addressing.Contact) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	old := t.roster.Load()
-	next := &roster{peers: map[zxid.ServerID]Peer{}, senders: map[zxid.ServerID]*electionSender{}}
+	next := &roster{peers: map[zxid.ServerID]addressing.Contact{}, senders: map[zxid.ServerID]*electionSender{}}
 	removed := maps.Clone(old.senders)
 	var added []*electionSender
 	for _, p := range peers {

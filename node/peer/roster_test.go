@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -65,9 +66,9 @@ func TestPeersAreKnownBeforeTheyAreDialled(t *testing.T) {
 	}
 	s.start(t)
 	// With so many peers, the first sender has time to run before SetPeers returns.
-	var peers []Peer
+	var peers []addressing.Contact
 	for id := zxid.ServerID(2); id < 1000; id++ {
-		peers = append(peers, Peer{ID: id, Places: s.opt.Peers[0].Places})
+		peers = append(peers, addressing.Contact{ID: id, Places: s.opt.Peers[0].Places})
 	}
 	s.SetPeers(peers)
 	if !<-known {
@@ -96,7 +97,7 @@ func TestPeerAtAnotherAddress(t *testing.T) {
 	at := s[0].opt.Peers[1]
 	nowhere := listenLoopback(t)
 	_ = nowhere.Close()
-	s[0].opt.Peers = []Peer{{ID: 2, Places: []Place{{nowhere.Addr().String(), nowhere.Addr().String()}, at.Places[0]}}}
+	s[0].opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{{nowhere.Addr().String(), nowhere.Addr().String()}, at.Places[0]}}}
 	s[0].start(t)
 	s[1].start(t)
 	s[0].Dial(2)
@@ -127,7 +128,7 @@ func TestUnknownHostIsReported(t *testing.T) {
 func TestPeerWithoutAnAddress(t *testing.T) {
 	s := cluster(t, 2)
 	anywhere := strings.Replace(s[1].opt.ServerListener.Addr().String(), "127.0.0.1", "0.0.0.0", 1)
-	s[0].opt.Peers = []Peer{{ID: 2, Places: []Place{{anywhere, anywhere}}}}
+	s[0].opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{{anywhere, anywhere}}}}
 	s[0].opt.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == anywhere { // as if it ran on another machine
 			return nil, net.ErrClosed

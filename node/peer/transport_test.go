@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -429,7 +430,7 @@ func TestElectionReconnectsAfterRestart(t *testing.T) {
 
 // TestElectionQueueDropsHeartbeatsFirst: when the queue is full, the other messages are kept.
 func TestElectionQueueDropsHeartbeatsFirst(t *testing.T) {
-	s := newElectionSender(&Transport{ctx: context.Background()}, Peer{ID: 2})
+	s := newElectionSender(&Transport{ctx: context.Background()}, addressing.Contact{ID: 2})
 	s.push(&election.Message{Kind: election.Election, Round: 1})
 	for i := range electionQueueMax + 10 {
 		s.push(&election.Message{Kind: election.Heartbeat, Round: uint64(i)})

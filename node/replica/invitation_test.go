@@ -62,7 +62,8 @@ func TestTokenAdmitsOneServer(t *testing.T) {
 
 	// Both servers connect before the cluster has stored either.
 	for _, inc := range []zab.Incarnation{first, second} {
-		s.apply(roster.Redeem(&roster.Hello{Server: 4, Row: "server.4=d:1:2", Incarnation: inc, Proof: token.Proof(inc)}), 1200)
+		at := wire.EnsembleServer{Number: 4, Host: "h", QuorumPort: 1, ElectionPort: 2}
+		s.apply(roster.Redeem(&roster.Hello{Server: 4, At: at, Incarnation: inc, Proof: token.Proof(inc)}), 1200)
 	}
 	wantPermission(first, nil, 1<<40, roster.LetIn)
 	wantPermission(second, token.Proof(second), 1200, roster.Uninvited)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -226,8 +227,8 @@ func parseMembers(text string) (members []zab.Member, ok bool) {
 func distinctAddresses(present, joining []zab.Member, complete bool) bool {
 	used := map[string]bool{}
 	for i, m := range slices.Concat(present, joining) {
-		s, err := wire.ParseEnsembleServer(m.Line())
-		if err != nil {
+		s, hasAddresses := addressing.Stored(&m)
+		if !hasAddresses {
 			continue // from a node table without addresses
 		}
 		if complete {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
@@ -17,7 +18,7 @@ import (
 // which servers to accept.
 type transport struct {
 	s         *server
-	peers     []peer.Peer
+	peers     []addressing.Contact
 	connected map[zxid.ServerID]greetedPeer // the servers that are connected to this one's server_port
 	dials     map[zxid.ServerID]bool
 	tries     map[zxid.ServerID]int // the number of failed connections, which selects the next of a server's addresses
@@ -25,9 +26,9 @@ type transport struct {
 
 var errBroken = errors.New("the connection broke")
 
-func (t *transport) Peers() []peer.Peer { return t.peers }
+func (t *transport) Peers() []addressing.Contact { return t.peers }
 
-func (t *transport) SetPeers(peers []peer.Peer) {
+func (t *transport) SetPeers(peers []addressing.Contact) {
 	for _, p := range peers {
 		if !slices.Equal(t.addresses(p.ID), p.Places) {
 			delete(t.tries, p.ID)
@@ -44,7 +45,7 @@ func (t *transport) Hears(id zxid.ServerID) bool {
 // KeepOpen does nothing, because silence closes no simulated connection.
 func (t *transport) KeepOpen(zxid.ServerID) {}
 
-func (t *transport) addresses(id zxid.ServerID) []peer.Place {
+func (t *transport) addresses(id zxid.ServerID) []addressing.Place {
 	for _, p := range t.peers {
 		if p.ID == id {
 			return p.Places

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/election"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -98,8 +99,8 @@ func (s *server) SendSnapshot(zab.LinkID, zxid.Zxid, io.ReaderAt, int64, func(er
 	must(errors.New("a follower needs a snapshot, which this transport cannot send"))
 }
 
-func (s *server) Peers() []peer.Peer          { return s.peers }
-func (s *server) SetPeers(peers []peer.Peer)  { s.peers = peers }
-func (s *server) Hears(id zxid.ServerID) bool { return servers[id-1].greeted[s.id] }
+func (s *server) Peers() []addressing.Contact         { return s.peers }
+func (s *server) SetPeers(peers []addressing.Contact) { s.peers = peers }
+func (s *server) Hears(id zxid.ServerID) bool         { return servers[id-1].greeted[s.id] }
 
 func (s *server) KeepOpen(zxid.ServerID) {}

@@ -3,6 +3,7 @@ package roster
 import (
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -20,10 +21,9 @@ type parsedLine struct {
 	dialable string
 }
 
-// parseLine is the only place where this package reads addresses.
-func parseLine(text string) parsedLine {
-	at, err := wire.ParseEnsembleServer(text)
-	if err != nil {
+// lineFor takes a member, which is zero if it has no addresses.
+func lineFor(at wire.EnsembleServer) parsedLine {
+	if at.Host == "" {
 		return parsedLine{}
 	}
 	l := parsedLine{server: at, valid: true}
@@ -39,7 +39,14 @@ type row struct {
 	parsedLine
 }
 
-func newRow(m zab.Member) row { return row{m, parseLine(m.Line())} }
+func newRow(m zab.Member) row { return row{m, storedLine(&m)} }
+
+func storedLine(m *zab.Member) parsedLine {
+	if at, hasAddresses := addressing.Stored(m); hasAddresses {
+		return lineFor(at)
+	}
+	return parsedLine{}
+}
 
 // addresses says where a server is, according to each source. A View shares these values with the Roster, so a change
 // must replace a field, and never write to the memory that the field refers to.
@@ -84,7 +91,7 @@ func (a *addresses) lineOf(m *zab.Member) parsedLine {
 	if a.listed != nil && a.listed.Address == m.Address {
 		return a.listed.parsedLine
 	}
-	return parseLine(m.Line())
+	return storedLine(m)
 }
 
 // expected returns the addresses at which the server should be: first those in the configurations in force, the newest
@@ -196,8 +203,8 @@ func appendLimited[V any](list []V, v V, limit int) []V {
 }
 
 // Announce stores the line that a server gives for itself, and reports whether that is new.
-func (r *Roster) Announce(id zxid.ServerID, text string) (isNew bool) {
-	parsed := parseLine(text)
+func (r *Roster) Announce(id zxid.ServerID, at wire.EnsembleServer) (isNew bool) {
+	parsed := lineFor(at)
 	if parsed.dialable == "" {
 		return false
 	}
@@ -211,12 +218,12 @@ func (r *Roster) Announce(id zxid.ServerID, text string) (isNew bool) {
 
 // NoteFile stores the line that the file of this server's node table now has for a server, and reports whether Contacts
 // may have changed.
-func (r *Roster) NoteFile(id zxid.ServerID, text string) (changed bool) {
+func (r *Roster) NoteFile(id zxid.ServerID, at wire.EnsembleServer) (changed bool) {
 	s := r.servers[id]
 	if s == nil {
 		return false
 	}
-	inFile := parseLine(text)
+	inFile := lineFor(at)
 	if s.listed != nil && inFile.dialable == s.listed.dialable {
 		inFile = parsedLine{}
 	}
@@ -225,34 +232,23 @@ func (r *Roster) NoteFile(id zxid.ServerID, text string) (changed bool) {
 	return changed
 }
 
-// Contact is a server to connect to.
-type Contact struct {
-	ID zxid.ServerID
-	// Places are tried in turn: while servers move, the node table and the configuration in the log may differ.
-	// A guest with Pass.CallsOnly has none.
-	Places []Place
-}
-
-// Place has the addresses of a server's two ports, as "host:port".
-type Place struct{ ServerAddress, LeaderAddress string }
-
-func placeOf(s *wire.EnsembleServer) Place {
-	return Place{ServerAddress: s.ElectionAddress(), LeaderAddress: s.QuorumAddress()}
+func placeOf(s *wire.EnsembleServer) addressing.Place {
+	return addressing.Place{ServerAddress: s.ElectionAddress(), LeaderAddress: s.QuorumAddress()}
 }
 
 // Contacts returns the servers to connect to: the members, and the guests, which are connected without being members.
-func (r *Roster) Contacts() []Contact {
+func (r *Roster) Contacts() []addressing.Contact {
 	contacts := r.memberContacts()
 	for _, id := range r.Guests() {
 		switch pass := &r.servers[id].pass; {
 		case contacts.index(id) >= 0:
 		case pass.CallsOnly:
-			contacts = append(contacts, Contact{ID: id})
+			contacts = append(contacts, addressing.Contact{ID: id})
 		case r.servers[id].named.valid:
 			contacts.add(id, placeOf(&r.servers[id].named.server))
 			contacts.add(id, placeOf(&pass.At))
 		default:
-			contacts = append(contacts, Contact{ID: id, Places: []Place{placeOf(&pass.At)}})
+			contacts = append(contacts, addressing.Contact{ID: id, Places: []addressing.Place{placeOf(&pass.At)}})
 		}
 	}
 	return contacts
@@ -262,7 +258,7 @@ func (r *Roster) Contacts() []Contact {
 // server may have moved, they are followed by the addresses in the node table, in its edited file, and in the servers'
 // own hellos.
 func (r *Roster) memberContacts() (contacts contactList) {
-	add := func(id zxid.ServerID, at Place) {
+	add := func(id zxid.ServerID, at addressing.Place) {
 		if id != r.opt.Self {
 			contacts.add(id, at)
 		}
@@ -329,20 +325,20 @@ func (r *Roster) StartedElsewhere() bool {
 	return len(r.inForce) > 0 && r.isForeign(r.inForce[len(r.inForce)-1])
 }
 
-type contactList []Contact
+type contactList []addressing.Contact
 
 func (l contactList) index(id zxid.ServerID) int {
-	return slices.IndexFunc(l, func(c Contact) bool { return c.ID == id })
+	return slices.IndexFunc(l, func(c addressing.Contact) bool { return c.ID == id })
 }
 
 // add adds a pair of addresses of a server, unless it is incomplete or already listed.
-func (l *contactList) add(id zxid.ServerID, at Place) {
+func (l *contactList) add(id zxid.ServerID, at addressing.Place) {
 	if at.ServerAddress == "" || at.LeaderAddress == "" {
 		return
 	}
 	i := l.index(id)
 	if i < 0 {
-		*l = append(*l, Contact{ID: id, Places: []Place{at}})
+		*l = append(*l, addressing.Contact{ID: id, Places: []addressing.Place{at}})
 		return
 	}
 	contact := &(*l)[i]

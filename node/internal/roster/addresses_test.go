@@ -33,7 +33,7 @@ func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 	for id, address := range map[zxid.ServerID]string{2: "a2:2", 3: "a3:2", 4: "a4:2"} {
 		r, _ := runningRoster()
 		follows := func(inc zab.Incarnation) error { // both claim the right address
-			_, err := r.Greet(&Hello{Server: id, Incarnation: inc, Follows: true, Row: fmt.Sprintf("server.%d=a%d:1:2", id, id)})
+			_, err := r.Greet(&Hello{Server: id, Incarnation: inc, Follows: true, At: parsed(fmt.Sprintf("server.%d=a%d:1:2", id, id))})
 			return err
 		}
 		r.Answered(id, outsider, "elsewhere:2")
@@ -53,7 +53,7 @@ func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 func TestOnlyAMovedServerNeedsReplacing(t *testing.T) {
 	for host, moved := range map[string]bool{"a3": false, "0.0.0.0": false, "elsewhere": true} {
 		r, _ := runningRoster()
-		_, err := r.Greet(&Hello{Server: 3, Incarnation: zab.Incarnation{8}, Row: "server.3=" + host + ":1:2"})
+		_, err := r.Greet(&Hello{Server: 3, Incarnation: zab.Incarnation{8}, At: parsed("server.3=" + host + ":1:2")})
 		require.ErrorContains(t, err, "not the one that answers at a3:2")
 		require.Equal(t, moved, strings.Contains(err.Error(), "node replace"), err)
 	}
@@ -98,8 +98,8 @@ func TestMembersDisplaceOutsiders(t *testing.T) {
 // An empty server may connect while a guest with the same number is reconnecting. It must not keep the guest out.
 func TestGuestsDisplaceOutsiders(t *testing.T) {
 	r, cfg := runningRoster()
-	guest := Hello{Server: 5, Incarnation: zab.Incarnation{5}, Cluster: cfg.Cluster, Row: "server.5=a5:1:2"}
-	outsider := Hello{Server: 5, Incarnation: zab.Incarnation{9}, Row: "server.5=x5:1:2"}
+	guest := Hello{Server: 5, Incarnation: zab.Incarnation{5}, Cluster: cfg.Cluster, At: parsed("server.5=a5:1:2")}
+	outsider := Hello{Server: 5, Incarnation: zab.Incarnation{9}, At: parsed("server.5=x5:1:2")}
 	_, err := r.Greet(&outsider)
 	require.NoError(t, err)
 	guest.Present, outsider.Present = outsider.Incarnation, guest.Incarnation
@@ -120,7 +120,7 @@ func TestGuestsDisplaceOutsiders(t *testing.T) {
 // While servers are restarted with an edited table, the leader may be the last one to get it.
 func TestTableOfAnotherMemberGivesData(t *testing.T) {
 	r, cfg := runningRoster()
-	moved := Hello{Server: 2, Incarnation: zab.Incarnation{8}, Follows: true, TableHash: 6, Row: "server.2=c2:1:2"}
+	moved := Hello{Server: 2, Incarnation: zab.Incarnation{8}, Follows: true, TableHash: 6, At: parsed("server.2=c2:1:2")}
 	r.Answered(2, moved.Incarnation, "c2:2")
 	if v, err := r.Greet(&moved); err == nil || v.Moved {
 		t.Errorf("before a member has its table: %+v, %v", v, err)
@@ -136,7 +136,7 @@ func TestTableOfAnotherMemberGivesData(t *testing.T) {
 func TestServerLearnsTheEditedHostOnlyThere(t *testing.T) {
 	for _, host := range []string{"a2", "c2"} {
 		r, cfg := runningRoster()
-		r.NoteFile(2, "server.2=c2:1:2")
+		r.NoteFile(2, parsed("server.2=c2:1:2"))
 		call := runOf(cfg, "0.0.0.0", 2)
 		_, err := r.Greet(call)
 		require.ErrorContains(t, err, "has not answered yet")

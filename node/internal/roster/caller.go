@@ -29,7 +29,7 @@ func (r *Roster) locate(h *Hello) *caller {
 	s := r.find(h.Server)
 	c := &caller{
 		Hello:     h,
-		claimed:   parseLine(h.Row),
+		claimed:   lineFor(h.At),
 		record:    s,
 		directory: s.directory(h.Incarnation),
 		addresses: s.addresses,

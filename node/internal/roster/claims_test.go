@@ -36,7 +36,7 @@ func TestOnlyALoneFounderIsClaimed(t *testing.T) {
 
 func TestOldRowAdmitsNobody(t *testing.T) {
 	table := []zab.Member{{ID: 1, Voter: true, Address: "a:1:2"}, {ID: 2, Voter: true, Address: "b:1:2"}}
-	emptied := Hello{Server: 2, Row: "server.2=b:1:2", Incarnation: zab.Incarnation{9}}
+	emptied := Hello{Server: 2, At: parsed("server.2=b:1:2"), Incarnation: zab.Incarnation{9}}
 	for name, c := range map[string]struct {
 		opt    Options
 		admits bool

@@ -6,12 +6,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 func helloThatCallsOnly(id zxid.ServerID) *Hello {
-	return &Hello{Server: id, Incarnation: zab.Incarnation{9}, Row: fmt.Sprintf("server.%d=d:1:2", id), CallsOnly: true}
+	return &Hello{Server: id, Incarnation: zab.Incarnation{9}, At: parsed(fmt.Sprintf("server.%d=d:1:2", id)), CallsOnly: true}
 }
 
 // rosterWithLargeNumbers has a member and a row of the node table in the range of commands.
@@ -82,5 +83,5 @@ func TestCommandOfAnEarlierReleaseIsDialled(t *testing.T) {
 	h.CallsOnly = false
 	_, err := r.Greet(h)
 	require.NoError(t, err)
-	require.Contains(t, r.Contacts(), Contact{ID: HelperNumbers, Places: []Place{{"d:2", "d:1"}}})
+	require.Contains(t, r.Contacts(), addressing.Contact{ID: HelperNumbers, Places: []addressing.Place{{"d:2", "d:1"}}})
 }

@@ -62,14 +62,14 @@ func TestOnlySettingsLeadToACluster(t *testing.T) {
 func TestMemberThatCallsLeadsToTheOthers(t *testing.T) {
 	r := New(Options{Self: 1, Table: storedAt(staging).Members})
 	commitMembers(r, production)
-	r.Announce(2, "server.2=a2:1:2")
+	r.Announce(2, parsed("server.2=a2:1:2"))
 	require.Equal(t, []string{"a2:2", "a3:2"}, dialledBy(r))
 }
 
 func TestRemovedCopyIsNotDialledAtItsOriginal(t *testing.T) {
 	r := New(Options{Self: 1, Table: storedAt(staging).Members})
 	commitMembers(r, production)
-	r.Announce(3, "server.3=b3:1:2")
+	r.Announce(3, parsed("server.3=b3:1:2"))
 	commitMembers(r, "b1:1:2 b2:1:2")
 	require.Equal(t, []string{"b2:2", "b3:2"}, dialledBy(r))
 }

@@ -148,7 +148,7 @@ func TestOnlyADirectoryWithAVoteIsBanned(t *testing.T) {
 func TestEditedFileMakesAMoveFinal(t *testing.T) {
 	for inFile, banned := range map[string]bool{"elsewhere": true, "a2": false, "third": false} {
 		r, cfg := runningRoster()
-		r.NoteFile(2, "server.2="+inFile+":1:2")
+		r.NoteFile(2, parsed("server.2="+inFile+":1:2"))
 		greet(t, r, answerOf(runOf(cfg, "elsewhere", 2), "elsewhere:2"))
 		_, err := r.Greet(runOf(cfg, "a2", 2))
 		require.Equal(t, banned, err != nil, inFile)

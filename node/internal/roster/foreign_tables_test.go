@@ -35,7 +35,7 @@ func TestCallerMustListAnotherMember(t *testing.T) {
 		"no table":                      {"", true},
 	} {
 		r, cfg := runningRoster()
-		r.Announce(1, "server.1=a1:1:2;3")
+		r.Announce(1, parsed("server.1=a1:1:2;3"))
 		_, err := r.Greet(callWithTable(cfg, test.table))
 		require.Equal(t, test.accepted, err == nil, "%s: %v", name, err)
 	}
@@ -43,7 +43,7 @@ func TestCallerMustListAnotherMember(t *testing.T) {
 
 func TestOwnSettingsLeadToACallerWithAForeignTable(t *testing.T) {
 	for name, lead := range map[string]func(*Roster, *Hello){
-		"the edited file has its table": func(r *Roster, _ *Hello) { r.NoteFile(3, "server.3=c3:1:2") },
+		"the edited file has its table": func(r *Roster, _ *Hello) { r.NoteFile(3, parsed("server.3=c3:1:2")) },
 		"the members follow its table":  func(r *Roster, h *Hello) { r.inForce[0].Table = h.TableHash },
 		"it answers at its address":     func(r *Roster, h *Hello) { greet(t, r, answerOf(h, "a2:2")) },
 		"it refuses this server there":  func(r *Roster, h *Hello) { r.NoteRefusedRun(2, h.Run, "a2:2") },

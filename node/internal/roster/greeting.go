@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -22,7 +23,7 @@ type Hello struct {
 	Cluster   [16]byte
 	TableHash uint64
 	TableText string
-	Row       string // its line in /zookeeper/config
+	At        wire.EnsembleServer // the sender, in its own words; zero if it has no addresses
 	// Removed is set if the sender knows that it was removed from the members.
 	Removed bool
 

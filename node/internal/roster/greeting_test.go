@@ -55,17 +55,17 @@ func TestGreet(t *testing.T) {
 		{"a member that lost its directory", member, Hello{Server: 2, Incarnation: second}, "", Verdict{}},
 
 		{"an outsider", member, Hello{Server: 4, Cluster: ours}, "not a member", Verdict{}},
-		{"another server's row", member, Hello{Server: 5, Row: row}, "not a member", Verdict{}},
-		{"a guest", member, Hello{Server: 4, Row: row, Incarnation: right}, "", Verdict{NewGuest: true}},
-		{"the guest again", member, Hello{Server: 4, Row: row, Incarnation: right}, "", Verdict{}},
-		{"another guest of that number", member, Hello{Server: 4, Row: row, Incarnation: second, Present: right}, "another server with number 4", Verdict{}},
-		{"the guest with another directory", member, Hello{Server: 4, Row: row, Incarnation: second}, "", Verdict{}},
-		{"a guest before there is a cluster", blank, Hello{Server: 4, Row: row}, "does not exist yet", Verdict{}},
+		{"another server's row", member, Hello{Server: 5, At: parsed(row)}, "not a member", Verdict{}},
+		{"a guest", member, Hello{Server: 4, At: parsed(row), Incarnation: right}, "", Verdict{NewGuest: true}},
+		{"the guest again", member, Hello{Server: 4, At: parsed(row), Incarnation: right}, "", Verdict{}},
+		{"another guest of that number", member, Hello{Server: 4, At: parsed(row), Incarnation: second, Present: right}, "another server with number 4", Verdict{}},
+		{"the guest with another directory", member, Hello{Server: 4, At: parsed(row), Incarnation: second}, "", Verdict{}},
+		{"a guest before there is a cluster", blank, Hello{Server: 4, At: parsed(row)}, "does not exist yet", Verdict{}},
 
 		{"another cluster at this address", blank, Hello{Server: 2, Cluster: foreign, TableHash: 6}, "still lists this address", Verdict{}},
 		{"the others' cluster", blank, Hello{Server: 2, Cluster: ours, Dialled: true}, "", Verdict{}},
 		{"the rest of it", blank, Hello{Server: 3, Cluster: ours}, "", Verdict{}},
-		{"a later member of it", blank, Hello{Server: 4, Row: row, Cluster: ours}, "", Verdict{NewGuest: true}},
+		{"a later member of it", blank, Hello{Server: 4, At: parsed(row), Cluster: ours}, "", Verdict{NewGuest: true}},
 		{"the backup of a lost cluster", standalone, Hello{Server: HelperNumbers, Cluster: ours}, "still follows", Verdict{}},
 		{"a founder, after the data was lost", restored, Hello{Server: 2, Dialled: true}, "start no new one", Verdict{}},
 		{"its cluster, after the data was lost", restored, Hello{Server: 3, Cluster: ours, Dialled: true}, "", Verdict{}},
@@ -103,7 +103,7 @@ func TestGreetComparesTables(t *testing.T) {
 	if _, err := member.Greet(&hello); !errors.As(err, new(*MisconfiguredError)) {
 		t.Errorf("a server without its own address: %v", err)
 	}
-	hello.Server, hello.Row = 4, "server.4=d:1:2"
+	hello.Server, hello.At = 4, parsed("server.4=d:1:2")
 	if _, err := member.Greet(&hello); err != nil {
 		t.Errorf("a server that is not in the table stops this one: %v", err)
 	}
@@ -157,7 +157,7 @@ func TestGreetRefusesOldCopies(t *testing.T) {
 func TestGuestsAreLimited(t *testing.T) {
 	_, member, _ := rosters()
 	greet := func(id zxid.ServerID) error {
-		_, err := member.Greet(&Hello{Server: id, Row: fmt.Sprintf("server.%d=d:1:2", id)})
+		_, err := member.Greet(&Hello{Server: id, At: parsed(fmt.Sprintf("server.%d=d:1:2", id))})
 		return err
 	}
 	for id := range zxid.ServerID(guestsMax) {
@@ -179,7 +179,7 @@ func TestOnlyInvitedServersFollow(t *testing.T) {
 		_, err := member.Greet(&hello)
 		return err
 	}
-	outsider := Hello{Server: 4, Row: "server.4=d:1:2", Incarnation: zab.Incarnation{4}}
+	outsider := Hello{Server: 4, At: parsed("server.4=d:1:2"), Incarnation: zab.Incarnation{4}}
 	uninvited := (*UninvitedError)(nil)
 	if err := greet(outsider); !errors.As(err, &uninvited) || uninvited.Hello.Permission == Invited {
 		t.Errorf("an outsider: %v", err)
@@ -191,7 +191,7 @@ func TestOnlyInvitedServersFollow(t *testing.T) {
 	if greet(outsider) == nil {
 		t.Error("an outsider may follow after sending election messages")
 	}
-	if greet(Hello{Server: 5, Row: "server.5=d:1:2"}) == nil {
+	if greet(Hello{Server: 5, At: parsed("server.5=d:1:2")}) == nil {
 		t.Error("an outsider without a data directory may follow")
 	}
 	outsider.Permission = Invited
@@ -218,7 +218,7 @@ func TestRefusalNamesTheFailedHandshake(t *testing.T) {
 	_, member, _ := rosters()
 	toServer2 := Endpoint{Dialled: true, Server: 2}
 	member.Failed(toServer2, Failure{Text: "the certificate is for another host", Handshake: true})
-	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, Row: "server.2=d:1:2"}
+	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, At: parsed("server.2=d:1:2")}
 	if err := member.locate(empty).wrongAddress(); !strings.Contains(err.Error(), "the certificate is for another host") {
 		t.Errorf("got %v", err)
 	}
@@ -263,7 +263,7 @@ func TestOnlyAnotherMembersTableVouchesForAnAddress(t *testing.T) {
 	} {
 		r, _ := runningRoster()
 		r.record(test.voucher).tableHash = test.table
-		verdict, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{22}, TableHash: test.table, Row: "server.2=elsewhere:1:2"})
+		verdict, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{22}, TableHash: test.table, At: parsed("server.2=elsewhere:1:2")})
 		require.Error(t, err, name)
 		assert.Equal(t, test.moved, verdict.Moved, name)
 	}
@@ -285,9 +285,9 @@ func TestUnverifiedDirectoryDisplacesNoOther(t *testing.T) {
 
 func TestGuestWithPermissionIsNotDisplaced(t *testing.T) {
 	r, cfg := runningRoster()
-	invited := Hello{Server: 9, Incarnation: zab.Incarnation{9}, Row: "server.9=a9:1:2", Follows: true, Permission: LetIn}
+	invited := Hello{Server: 9, Incarnation: zab.Incarnation{9}, At: parsed("server.9=a9:1:2"), Follows: true, Permission: LetIn}
 	greet(t, r, &invited)
-	_, err := r.Greet(&Hello{Server: 9, Incarnation: zab.Incarnation{99}, Cluster: cfg.Cluster, Row: invited.Row, Present: invited.Incarnation})
+	_, err := r.Greet(&Hello{Server: 9, Incarnation: zab.Incarnation{99}, Cluster: cfg.Cluster, At: invited.At, Present: invited.Incarnation})
 	require.ErrorContains(t, err, "already connected")
 }
 
@@ -295,7 +295,7 @@ func TestGuestWithPermissionIsNotDisplaced(t *testing.T) {
 func TestRefusalNamesTheUnknownHost(t *testing.T) {
 	_, member, _ := rosters()
 	member.Failed(Endpoint{Dialled: true, Server: 2}, Failure{Text: "lookup b: no such host", UnknownHost: true, Normal: 3})
-	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, Row: "server.2=b:1:2"}
+	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, At: parsed("server.2=b:1:2")}
 	const want = "server 2 has to wait, because its name does not resolve: lookup b: no such host"
 	if err := member.locate(empty).wrongAddress(); err.Error() != want {
 		t.Errorf("got %v", err)
@@ -312,12 +312,12 @@ func TestARestoredServerKeepsOutItsOldCluster(t *testing.T) {
 	for _, id := range []zxid.ServerID{1, 2, 4, HelperNumbers} {
 		for _, dialled := range []bool{false, true} {
 			_, err := r.Greet(&Hello{Server: id, Incarnation: zab.Incarnation{1}, Cluster: old, TableHash: 5, Dialled: dialled,
-				Row: fmt.Sprintf("server.%d=a:1:2", id)})
+				At: parsed(fmt.Sprintf("server.%d=a:1:2", id))})
 			assert.ErrorContains(t, err, "but this server to cluster", id)
 			assert.NotErrorAs(t, err, new(*MisconfiguredError), id)
 		}
 		assert.False(t, r.YieldsTo(id, old), id)
 	}
-	_, err := r.Greet(&Hello{Server: 1, Incarnation: zab.Incarnation{2}, TableHash: 5, Dialled: true, Row: "server.1=a:1:2"})
+	_, err := r.Greet(&Hello{Server: 1, Incarnation: zab.Incarnation{2}, TableHash: 5, Dialled: true, At: parsed("server.1=a:1:2")})
 	assert.NoError(t, err, "a server that was emptied")
 }

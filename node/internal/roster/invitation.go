@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -38,7 +39,10 @@ func GuestPath(inc zab.Incarnation) string {
 
 // GuestNumber returns the server number in the data of a znode at GuestPath; 0 if there is none.
 func GuestNumber(data []byte) zxid.ServerID {
-	return zxid.ServerID(parseLine(string(data)).server.Number)
+	if at, hasAddresses := addressing.Announced(string(data)); hasAddresses {
+		return zxid.ServerID(at.Number)
+	}
+	return 0
 }
 
 // ServersOnly returns an ACL entry that no login matches, so that only the super user has access.
@@ -81,7 +85,7 @@ func Redeem(h *Hello) []byte {
 	invitation := wire.PathVersionRequest{Path: []byte(InvitationPath(h.Proof[:ed25519.PublicKeySize])), Version: -1}
 	guest := wire.CreateRequest{
 		Path: []byte(GuestPath(h.Incarnation)),
-		Data: []byte(h.Row),
+		Data: []byte(h.At.Line()),
 		ACL:  wire.NewACLs(wire.WorldAnyone(wire.PermRead), ServersOnly()),
 	}
 	body := invitation.Append(wire.AppendMultiOp(nil, wire.OpDelete))

@@ -14,7 +14,7 @@ import (
 // until they become members or leave. It reports whether it has named a guest for the first time, which changes Contacts.
 func (r *Roster) Name(future []zab.Member) (isNew bool) {
 	for _, m := range future {
-		s, line := r.find(m.ID), parseLine(m.Line())
+		s, line := r.find(m.ID), storedLine(&m)
 		lacksPermission := s.relation == Guest && s.pass.Incarnation == zab.Incarnation{}
 		if !lacksPermission || line.dialable == "" || s.named.dialable == line.dialable {
 			continue

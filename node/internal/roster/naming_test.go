@@ -21,7 +21,7 @@ func TestNamedGuestMustAnswerAtItsAddress(t *testing.T) {
 	future := []zab.Member{{ID: 4, Address: "d:1:2"}}
 	require.False(t, r.Name(future), "it is not connected")
 
-	guest := Hello{Server: 4, Row: "server.4=0.0.0.0:1:2", Incarnation: zab.Incarnation{4}}
+	guest := Hello{Server: 4, At: parsed("server.4=0.0.0.0:1:2"), Incarnation: zab.Incarnation{4}}
 	_, err := r.Greet(&guest)
 	require.NoError(t, err)
 	require.Error(t, greetFollower(r, guest))
@@ -44,7 +44,7 @@ func TestNamedGuestMustAnswerAtItsAddress(t *testing.T) {
 func TestRemovedServerNeedsANewPermission(t *testing.T) {
 	table := []zab.Member{{ID: 1, Voter: true, Address: "a:1:2"}, {ID: 2, Voter: true, Address: "b:1:2"}}
 	without := &zab.Configuration{Cluster: [16]byte{7}, Members: table[:1], Table: 5}
-	removed := Hello{Server: 2, Row: "server.2=b:1:2", Incarnation: zab.Incarnation{2}, Cluster: without.Cluster, Removed: true}
+	removed := Hello{Server: 2, At: parsed("server.2=b:1:2"), Incarnation: zab.Incarnation{2}, Cluster: without.Cluster, Removed: true}
 	start := func(o Options) *Roster {
 		r := New(o)
 		r.Configure(without, []*zab.Configuration{without}, noneConnected)
@@ -74,7 +74,7 @@ func TestRemovedServerLosesItsPass(t *testing.T) {
 		cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: now, Table: 5}
 		r.Configure(cfg, []*zab.Configuration{cfg}, func(zxid.ServerID) bool { return true })
 	}
-	unaware := Hello{Server: 2, Row: "server.2=b:1:2", Incarnation: zab.Incarnation{2}, Cluster: [16]byte{7}}
+	unaware := Hello{Server: 2, At: parsed("server.2=b:1:2"), Incarnation: zab.Incarnation{2}, Cluster: [16]byte{7}}
 	removed, stranger := unaware, unaware
 	removed.Removed, stranger.Incarnation = true, zab.Incarnation{9}
 
@@ -86,7 +86,7 @@ func TestRemovedServerLosesItsPass(t *testing.T) {
 
 func TestEmptyAddressNamesNoGuest(t *testing.T) {
 	_, r, _ := rosters()
-	guest := Hello{Server: 4, Row: "server.4=d:1:2", Incarnation: zab.Incarnation{4}}
+	guest := Hello{Server: 4, At: parsed("server.4=d:1:2"), Incarnation: zab.Incarnation{4}}
 	_, err := r.Greet(&guest)
 	require.NoError(t, err)
 	r.Answered(4, guest.Incarnation, "")

@@ -30,7 +30,7 @@ func TestReplacedDirectoryIsRefused(t *testing.T) {
 		r, cfg := runningRoster()
 		r.NoteCommitted(committedAt)
 		h := test.hello
-		h.Server, h.Incarnation, h.Cluster, h.Row = 2, formerDirectory, cfg.Cluster, "server.2=b2:1:2"
+		h.Server, h.Incarnation, h.Cluster, h.At = 2, formerDirectory, cfg.Cluster, parsed("server.2=b2:1:2")
 		_, err := r.Greet(&h)
 		if _, is := errors.AsType[*ReplacedError](err); is != test.refused || !is && err != nil {
 			t.Errorf("%s: %v", name, err)
@@ -41,7 +41,7 @@ func TestReplacedDirectoryIsRefused(t *testing.T) {
 func TestReplacedMachineIsNamedWhileItRuns(t *testing.T) {
 	r, cfg := runningRoster()
 	r.NoteCommitted(100)
-	_, refusal := r.Greet(&Hello{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster, Row: "server.2=b2:1:2", VotesAsOf: 50})
+	_, refusal := r.Greet(&Hello{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster, At: parsed("server.2=b2:1:2"), VotesAsOf: 50})
 	r.Sweep(noneConnected)
 	if got, want := r.Replaced(), []string{"the former server 2 still runs at b2:2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
@@ -72,7 +72,7 @@ func TestReplacementLearnsWhereItWasReached(t *testing.T) {
 func hostForServer2(t *testing.T, r *Roster, address string) string {
 	t.Helper()
 	r.Answered(2, zab.Incarnation{9}, address)
-	v, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{9}, Cluster: r.cluster, Row: "server.2=0.0.0.0:1:2"})
+	v, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{9}, Cluster: r.cluster, At: parsed("server.2=0.0.0.0:1:2")})
 	require.NoError(t, err)
 	return v.ReachedAt
 }
@@ -129,7 +129,7 @@ func TestHeartbeatsCountForTheDirectoryThatSendsThem(t *testing.T) {
 func TestVoterThatHasMissedAChangeIsNotReplaced(t *testing.T) {
 	r, cfg := runningRoster()
 	r.NoteCommitted(100)
-	h := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Row: "server.2=a2:1:2", VotesAsOf: 50}
+	h := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, At: parsed("server.2=a2:1:2"), VotesAsOf: 50}
 	_, err := r.Greet(&h)
 	assert.NoError(t, err)
 }

@@ -2,6 +2,7 @@ package roster
 
 import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -30,7 +31,7 @@ func (r *Roster) mayReplaceLost(h *Hello, claimed *parsedLine) bool {
 
 // AdoptTable replaces the node table, if the new one differs from the members only in the address of one lost voter. It
 // reports whether it did. Any other change waits for a restart, as operators expect.
-func (r *Roster) AdoptTable(lost zxid.ServerID, table []zab.Member, contacts []Contact, hash uint64) bool {
+func (r *Roster) AdoptTable(lost zxid.ServerID, table []zab.Member, contacts []addressing.Contact, hash uint64) bool {
 	if hash == r.opt.TableHash || len(r.inForce) != 1 {
 		return false
 	}

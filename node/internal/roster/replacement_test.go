@@ -19,10 +19,10 @@ func TestOnlyAReplacementAsksForTheTable(t *testing.T) {
 		"it has data":         {func(h *Hello) { h.Cluster = cfg.Cluster }, false},
 		"the same table":      {func(h *Hello) { h.TableHash = 5 }, false},
 		"no table":            {func(h *Hello) { h.TableHash = 0 }, false},
-		"the voter's address": {func(h *Hello) { h.Row = "server.2=a2:1:2" }, false},
+		"the voter's address": {func(h *Hello) { h.At = parsed("server.2=a2:1:2") }, false},
 		"an observer":         {func(h *Hello) { h.Server = 3 }, false},
 	} {
-		h := Hello{Server: 2, Incarnation: zab.Incarnation{9}, TableHash: 6, Row: "server.2=c2:1:2"}
+		h := Hello{Server: 2, Incarnation: zab.Incarnation{9}, TableHash: 6, At: parsed("server.2=c2:1:2")}
 		c.change(&h)
 		if v, _ := r.Greet(&h); v.MayReplaceLost != c.want {
 			t.Errorf("%s: %+v", name, v)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -28,7 +29,7 @@ type Options struct {
 	Self zxid.ServerID
 	// Table is the node table, and Contacts are the addresses at which its servers are dialled.
 	Table     []zab.Member
-	Contacts  []Contact
+	Contacts  []addressing.Contact
 	TableHash uint64
 	// TableRewritten is set if the file of the node table is updated when the members change.
 	TableRewritten bool

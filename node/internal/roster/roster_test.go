@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/node/addressing"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -29,7 +31,7 @@ func TestLifeCycleOfARecord(t *testing.T) {
 		return func() { r.Sweep(connected) }
 	}
 	greet := func() {
-		_, err := r.Greet(&Hello{Server: 5, Incarnation: zab.Incarnation{5}, Row: "server.5=a5:1:2"})
+		_, err := r.Greet(&Hello{Server: 5, Incarnation: zab.Incarnation{5}, At: parsed("server.5=a5:1:2")})
 		require.NoError(t, err)
 	}
 	for _, step := range []struct {
@@ -59,7 +61,7 @@ func TestLifeCycleOfARecord(t *testing.T) {
 		if relation != step.relation || known != step.known {
 			t.Fatalf("%s: relation %d and known %v, want %d and %v", step.what, relation, known, step.relation, step.known)
 		}
-		dialled := slices.ContainsFunc(r.Contacts(), func(c Contact) bool { return c.ID == 5 })
+		dialled := slices.ContainsFunc(r.Contacts(), func(c addressing.Contact) bool { return c.ID == 5 })
 		if dialled != (relation != Outsider) {
 			t.Fatalf("%s: dialled is %v", step.what, dialled)
 		}
@@ -82,7 +84,7 @@ func TestOutsidersAreLimitedAndForgotten(t *testing.T) {
 	if len(r.servers) > recordsMax || len(r.callers) > callersMax {
 		t.Errorf("%d records and %d callers", len(r.servers), len(r.callers))
 	}
-	v, err := r.Greet(&Hello{Server: 5, Cluster: cfg.Cluster, Row: "server.5=a5:1:2"})
+	v, err := r.Greet(&Hello{Server: 5, Cluster: cfg.Cluster, At: parsed("server.5=a5:1:2")})
 	if err != nil || !v.NewGuest {
 		t.Errorf("a guest of a full roster: %+v, %v", v, err)
 	}
@@ -101,7 +103,7 @@ func TestViewNeverChanges(t *testing.T) {
 	r.Answered(2, first, "a2:2")
 	view := r.View()
 	r.Answered(2, second, "a2:2")
-	r.Announce(2, "server.2=a2:1:2;2181")
+	r.Announce(2, parsed("server.2=a2:1:2;2181"))
 	voter := cfg.Member(2)
 	if !view.AtAddress(voter, first) || view.AtAddress(voter, second) || view.Complete(voter, cfg) != voter.Address {
 		t.Error("the old view has changed")
@@ -132,7 +134,12 @@ func TestMisdirections(t *testing.T) {
 		cfg := &zab.Configuration{Members: []zab.Member{{ID: test.id, Voter: true, Address: servers + test.stored}}}
 		r := New(Options{Self: self, Table: []zab.Member{{ID: test.id, Voter: true, Address: servers + test.listed}}})
 		r.Configure(cfg, []*zab.Configuration{cfg}, allConnected)
-		r.Announce(test.id, fmt.Sprintf("server.%d=%s%s", test.id, servers, test.announced))
+		r.Announce(test.id, parsed(fmt.Sprintf("server.%d=%s%s", test.id, servers, test.announced)))
 		require.Equal(t, test.want, r.View().Misdirections(cfg, self), test.name)
 	}
+}
+
+func parsed(line string) wire.EnsembleServer {
+	at, _ := addressing.Announced(line)
+	return at
 }

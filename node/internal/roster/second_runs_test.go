@@ -13,7 +13,7 @@ import (
 
 // runOf returns the call of server 2 of runningRoster from a host.
 func runOf(cfg *zab.Configuration, host string, boot uint64) *Hello {
-	return &Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Row: "server.2=" + host + ":1:2",
+	return &Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, At: parsed("server.2=" + host + ":1:2"),
 		Run: RunNumber(boot, uint64(crc32.ChecksumIEEE([]byte(host)))), Progress: zxid.New(1, 5)}
 }
 
@@ -81,7 +81,7 @@ func TestNextRunIsNoSecondRun(t *testing.T) {
 			r, cfg := runningRoster()
 			greet(t, r, answerOf(runOf(cfg, "a2", 1), "a2:2"))
 			hellos := next(cfg)
-			_, _ = r.Greet(whileConnected(runOf(cfg, parseLine(hellos[0].Row).server.Host, 2)))
+			_, _ = r.Greet(whileConnected(runOf(cfg, hellos[0].At.Host, 2)))
 			greet(t, r, hellos...)
 		})
 	}

@@ -85,7 +85,7 @@ func (m *machine) hello(random uint64) *Hello {
 		Run:         RunNumber(m.boot, random),
 		Progress:    zxid.New(1, m.records),
 		VotesAsOf:   m.votesAsOf,
-		Row:         fmt.Sprintf("server.%d=%s:1:2", m.server, m.claims),
+		At:          parsed(fmt.Sprintf("server.%d=%s:1:2", m.server, m.claims)),
 	}
 	if m.first != "" {
 		h.TableHash = 77

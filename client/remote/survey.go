@@ -44,6 +44,9 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 		s.Problem = cmp.Or(s.Self.Trouble, s.Self.Why, s.Problem)
 		s.Version = s.Self.Version
 	}
+	if s.Omits() {
+		s.Zxid = s.Self.Zxid
+	}
 	return s
 }
 

@@ -50,6 +50,10 @@ func Outage(servers []diagnosis.Server) error {
 	if !diagnosis.AnyAnswered(servers) {
 		return &NoServerError{errors.New("no server answers")}
 	}
+	serves := func(s diagnosis.Server) bool { return s.Role.Leads() || s.Role.Follows() }
+	if !slices.ContainsFunc(servers, serves) && slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Omits() }) {
+		return errors.New("no server serves clients, because the settings omit required logins or access rules")
+	}
 	if leader := diagnosis.Leader(servers); leader != nil {
 		if leader.Self != nil && leader.Self.WritesWait {
 			return errors.New("the leader cannot commit")

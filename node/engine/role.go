@@ -16,6 +16,7 @@ type Role struct {
 	Why    string // why it does not serve clients; "" if it does
 
 	AwaitsVoters bool // it has the data of a restored cluster, which some voters still lack
+	Omits        bool // it is up to date, and only Options.Refusal keeps it from serving clients
 }
 
 // Role returns the server's role after the last step. Any goroutine may call it.
@@ -29,6 +30,7 @@ func (e *Engine) noteRole() {
 	if e.state.Mode() == state.Closed {
 		r.Why = e.Why()
 		r.AwaitsVoters = core.Configuration().AwaitsVoters() && core.Serving()
+		r.Omits = !r.AwaitsVoters && core.Serving() && e.whyRefusing() != ""
 	}
 	if old := e.role.Load(); old == nil || *old != r {
 		// Store a copy. Taking the address of r would move r to the heap, even in the steps that change nothing.

@@ -77,6 +77,45 @@ func TestForgottenSettingOpensNothing(t *testing.T) {
 	}
 }
 
+// Otherwise a script that waits for its turn could never restart that leader with the right settings.
+func TestLeaderWithoutClientsCountsAsLeader(t *testing.T) {
+	t.Parallel()
+	const users, logins = "sasl.users.app = 'long password'\n", "enforce_auth = ['sasl']"
+	c := processes.NewWith(t, 3, users+logins)
+	leader, others := c.AwaitLeader(), c.Followers()
+	restart := func(s *processes.Server, settings string) {
+		s.Kill()
+		c.Configure(users + settings)
+		c.Start(s)
+	}
+	status := func(flags ...string) (string, error) {
+		return processes.Run(append([]string{"status", "--server", leader.Client}, flags...)...)
+	}
+	closed := others[0]
+	restart(closed, "")
+	awaitOmission(t, closed, "enforce_auth")
+	c.Configure(users + logins)
+	processes.Eventually(t, "status names the leader that serves no clients", func() bool {
+		// The server may be unable to take over yet, so only the status counts.
+		_, _ = processes.Run("elect-leader", "--auth=sasl:app:long password", "--server", leader.Client, "--to", strconv.Itoa(closed.ID))
+		text, err := status()
+		return err == nil && strings.Contains(text, closed.Client+" leads epoch")
+	})
+	processes.Eventually(t, "it may stop", func() bool {
+		_, err := status("--may-stop", strconv.Itoa(closed.ID))
+		return err == nil
+	})
+
+	for _, s := range []*processes.Server{leader, others[1]} {
+		restart(s, "")
+		awaitOmission(t, s, "enforce_auth")
+	}
+	text, err := status()
+	require.Error(t, err)
+	require.Contains(t, text, "no server serves clients")
+	require.NotContains(t, text, "no_leader")
+}
+
 func TestRemovedServerGetsNothingByItsOldRow(t *testing.T) {
 	t.Parallel()
 	const why = "a row from before its removal"

@@ -43,6 +43,8 @@ type Self struct {
 	Files Files `json:"files,omitempty"`
 	// HidesAddresses is set if ZooKeeper's clients see no addresses in /zookeeper/config; false before 0.18.0.
 	HidesAddresses bool `json:"hides_addresses,omitempty"`
+	// Omits is set if the server plays its role in the cluster, but serves no clients, because its settings omit a protection.
+	Omits bool `json:"omits_protection,omitempty"`
 	// Reload is nil before 0.14.0.
 	Reload *Reload `json:"reload,omitempty"`
 	// Unreached says, for each server to which this one has lately failed to connect, at which port and in which step.
@@ -152,11 +154,16 @@ func (s *Server) zxid() uint64 {
 	return z
 }
 
+// Omits reports whether the server is up to date, but serves no clients because of its settings. It may lead all the same.
+func (s *Server) Omits() bool { return s.Role == NotServing && s.Self != nil && s.Self.Omits }
+
+func (s *Server) leads() bool { return s.Role.Leads() || s.Omits() && role.Role(s.Self.Mode).Leads() }
+
 // Leader returns the server that leads, or nil. For a moment two may claim to; then the one with the newer epoch is right.
 func Leader(servers []Server) (leader *Server) {
 	for i := range servers {
 		s := &servers[i]
-		if !s.Role.Leads() || s.Foreign {
+		if !s.leads() || s.Foreign {
 			continue
 		}
 		if leader == nil || s.Epoch() > leader.Epoch() {

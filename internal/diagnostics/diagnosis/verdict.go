@@ -148,7 +148,7 @@ func splitClusterFindings(servers []Server) (findings []Finding) {
 func noLeaderFindings(servers []Server) []Finding {
 	answered := 0
 	for i := range servers {
-		if servers[i].Role.Follows() || servers[i].AwaitsVoters() {
+		if servers[i].Role.Follows() || servers[i].AwaitsVoters() || servers[i].Omits() {
 			return nil
 		}
 		if servers[i].Answered() {

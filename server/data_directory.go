@@ -40,7 +40,7 @@ func (p *process) prepare(ctx context.Context, o *node.Options, ports *ports) (i
 	if err == nil {
 		err = directoriesOf(c).NoteFounding()
 	}
-	o.AwaitsCallers = p.cannotRememberMembers()
+	o.AwaitsCallers = p.awaitsCallers()
 	o.BeforeServing = func() error { return datadirs.CountStart(c.Data) }
 	return lock, err
 }

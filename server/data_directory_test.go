@@ -9,12 +9,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration/standin"
+	"github.com/zabkeeper/zabkeeper/node/disk"
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -122,6 +124,27 @@ func TestMembersInADirectoryOfTheirOwn(t *testing.T) {
 
 	require.NoError(t, os.Rename("data.members/joined.nodes", "data.nodes"))
 	require.ErrorContains(t, p.whyNoBootstrap(), "data.nodes lists the cluster", "the file is older than the directory")
+}
+
+// Otherwise a supervisor that restarts a claimed server would give clients a moment with the empty tree each time.
+func TestServerThatWasLeftWithoutDataAwaitsCallers(t *testing.T) {
+	t.Chdir(t.TempDir())
+	p, err := Resolve(Flags{Data: "data"})
+	require.NoError(t, err)
+	require.False(t, p.awaitsCallers(), "the very first start serves at once")
+
+	o := p.nodeOptions(zerolog.Nop())
+	options := o.Disk()
+	options.Incarnation = [16]byte{1}
+	d, _, _, _, err := disk.Open(options)
+	require.NoError(t, err)
+	require.NoError(t, d.Close(true))
+	require.True(t, p.awaitsCallers())
+
+	n, _ := openGuarded(t, Flags{Data: "data"})
+	require.Eventually(t, n.Serving, time.Minute, time.Millisecond)
+	require.NoError(t, n.Close())
+	require.False(t, p.awaitsCallers())
 }
 
 func TestRelativeDataBesideTheSettings(t *testing.T) {

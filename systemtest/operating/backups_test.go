@@ -269,3 +269,18 @@ func TestRestoreRefusesAStagingCopysBackup(t *testing.T) {
 	processes.Must(t, processes.Binary, "backup", "restore", "--path=/app", folder, staging)
 	processes.Must(t, processes.Binary, "backup", "restore", "--path=/app", own[0], production)
 }
+
+// A holder that is cut off trusts its lock for its whole timeout. The test does not sit the wait out.
+func TestRestoreWaitsForTheLongestSession(t *testing.T) {
+	t.Parallel()
+	servers, folder := processes.New(t, 1).Addresses(), t.TempDir()
+	processes.Must(t, processes.Binary, "backup", "create", folder, servers[0])
+	for _, timeout := range []time.Duration{35 * time.Second, 20 * time.Second} {
+		holder := processes.Connect(t, client.Options{Servers: servers, SessionTimeout: timeout})
+		_, err := holder.Create(t.Context(), "/lock-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+		require.NoError(t, err)
+	}
+	log := background(t, "backup", "restore", "--replace", folder, servers[0])
+	processes.Eventually(t, "the restore names its wait", func() bool { return strings.Contains(log(), "clients stay out") })
+	require.Contains(t, log(), "clients stay out for 35s, until")
+}

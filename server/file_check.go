@@ -74,7 +74,7 @@ func (c *fileCheck) readNext() {
 	close(reading.done)
 }
 
-// checkFiles returns the mistake that a reload would find, and changes nothing.
+// checkFiles returns a mistake that a reload would find, or a log that the next start could not open. It changes nothing.
 func (p *process) checkFiles() error {
 	next, err := p.resolve()
 	if err != nil {
@@ -86,6 +86,9 @@ func (p *process) checkFiles() error {
 	}
 	if err := next.checkOmissions(p.guard.Due(), nextPolicy.Rules); err != nil {
 		return err
+	}
+	if mistakes, _ := checkLogFiles(next.Config); len(mistakes) > 0 {
+		return mistakes
 	}
 	return next.openKeys()
 }

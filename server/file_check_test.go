@@ -33,3 +33,17 @@ func TestFileCheckIsCurrentAndLimited(t *testing.T) {
 		require.Equal(t, diagnosis.FilesUnread, c.ask())
 	})
 }
+
+func TestFileCheckSeesALogThatCannotBeOpened(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeFiles(t, ".", map[string]string{"server.toml": "data = 'data'"})
+	n, r := openGuarded(t, Flags{Settings: "server.toml"})
+	defer func() { require.NoError(t, n.Close()) }()
+	for _, key := range []string{"log.file", "audit_log"} {
+		writeFiles(t, ".", map[string]string{"server.toml": "data = 'data'\n" + key + " = 'data'"})
+		require.ErrorContains(t, r.plan.checkFiles(), errIsFolder.Error())
+		writeFiles(t, ".", map[string]string{"server.toml": "data = 'data'\n" + key + " = 'data/new.log'"})
+		require.NoError(t, r.plan.checkFiles())
+		require.NoFileExists(t, "data/new.log")
+	}
+}

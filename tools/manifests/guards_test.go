@@ -6,9 +6,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"helm.sh/helm/v3/pkg/chartutil"
-	"helm.sh/helm/v3/pkg/engine"
-	"helm.sh/helm/v3/pkg/strvals"
+	"helm.sh/helm/v4/pkg/chart/common"
+	chartutil "helm.sh/helm/v4/pkg/chart/common/util"
+	"helm.sh/helm/v4/pkg/engine"
+	"helm.sh/helm/v4/pkg/strvals"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -54,7 +55,7 @@ func upgrade(t *testing.T, running installed, settings, secret, values string) e
 	}
 	require.NoError(t, strvals.ParseInto(values, set))
 	c := loadChart(t)
-	all, err := chartutil.ToRenderValues(c, set, chartutil.ReleaseOptions{Name: "zabkeeper", Namespace: "default", IsUpgrade: true}, nil)
+	all, err := chartutil.ToRenderValues(c, set, common.ReleaseOptions{Name: "zabkeeper", Namespace: "default", IsUpgrade: true}, nil)
 	require.NoError(t, err)
 	_, err = engine.RenderWithClientProvider(c, all, running)
 	return err

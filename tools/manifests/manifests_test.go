@@ -13,12 +13,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"helm.sh/helm/v3/pkg/chart"
-	"helm.sh/helm/v3/pkg/chart/loader"
-	"helm.sh/helm/v3/pkg/chartutil"
-	"helm.sh/helm/v3/pkg/engine"
-	"helm.sh/helm/v3/pkg/releaseutil"
-	"helm.sh/helm/v3/pkg/strvals"
+	"helm.sh/helm/v4/pkg/chart/common"
+	chartutil "helm.sh/helm/v4/pkg/chart/common/util"
+	chart "helm.sh/helm/v4/pkg/chart/v2"
+	"helm.sh/helm/v4/pkg/chart/v2/loader"
+	"helm.sh/helm/v4/pkg/engine"
+	releaseutil "helm.sh/helm/v4/pkg/release/v1/util"
+	"helm.sh/helm/v4/pkg/strvals"
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -94,7 +95,7 @@ func renderIn(t *testing.T, namespace string, values ...string) string {
 	require.NoError(t, err)
 	var out strings.Builder
 	for _, m := range manifests {
-		fmt.Fprintf(&out, "---\n# Source: %s\n%s\n", m.Name, m.Content)
+		fmt.Fprintf(&out, "---\n# Source: %s\n%s\n", m.Name, strings.TrimSpace(m.Content))
 	}
 	return out.String()
 }
@@ -116,7 +117,7 @@ func renderFiles(c *chart.Chart, namespace string, values []string) (map[string]
 			return nil, err
 		}
 	}
-	all, err := chartutil.ToRenderValues(c, set, chartutil.ReleaseOptions{Name: "zabkeeper", Namespace: namespace}, nil)
+	all, err := chartutil.ToRenderValues(c, set, common.ReleaseOptions{Name: "zabkeeper", Namespace: namespace}, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"helm.sh/helm/v3/pkg/chartutil"
+	"helm.sh/helm/v4/pkg/chart/common"
+	chartutil "helm.sh/helm/v4/pkg/chart/common/util"
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/zabkeeper/zabkeeper/config"
@@ -73,7 +74,7 @@ func TestRestoreJob(t *testing.T) {
 func TestValuesOfEarlierCharts(t *testing.T) {
 	c := loadChart(t)
 	var err error
-	c.Values, err = chartutil.ReadValues([]byte(`{replicas: 3, image: {repository: zabkeeper, tag: "", pullPolicy: IfNotPresent},
+	c.Values, err = common.ReadValues([]byte(`{replicas: 3, image: {repository: zabkeeper, tag: "", pullPolicy: IfNotPresent},
 clusterDomain: cluster.local, settings: "", storage: {size: 10Gi, className: ""}, resources: {}, tls: {secret: keys},
 serviceMonitor: {enabled: true, interval: 15s}, nodeSelector: {}, tolerations: [], replicaCount: 5}`))
 	require.NoError(t, err)
@@ -106,7 +107,7 @@ func TestEmptyValuesOfAnotherType(t *testing.T) {
 	}
 	c := loadChart(t)
 	for values, accepted := range cases {
-		parsed, err := chartutil.ReadValues([]byte(values))
+		parsed, err := common.ReadValues([]byte(values))
 		require.NoError(t, err)
 		if err := chartutil.ValidateAgainstSchema(c, parsed); (err == nil) != accepted {
 			t.Errorf("%s: got %v", values, err)

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -84,7 +85,6 @@ func TestZooKeepersMetrics(t *testing.T) {
 	for _, series := range []string{"op_count_create_session_total 1", "op_count_create_total 4", "op_count_get_data_total 1", "op_count_multi_total 0"} {
 		require.Contains(t, metrics.String(), "\n"+series+"\n")
 	}
-	require.Contains(t, metrics.String(), "\nupdatelatency{quantile=\"0.95\"} ")
 	docs, err := os.ReadFile("../docs/reference/metrics.md")
 	require.NoError(t, err)
 	_, missing, _ := strings.Cut(string(docs), "## ZooKeeper's metrics that are missing")
@@ -95,13 +95,31 @@ func TestZooKeepersMetrics(t *testing.T) {
 			patterns = append(patterns, strings.Split(cells[1], "`")...)
 		}
 	}
+	_, withoutQuantiles, _ := strings.Cut(missing, "have no quantiles")
 	names, err := os.ReadFile("testdata/zookeeper_metrics.txt")
 	require.NoError(t, err)
 	for line := range strings.Lines(string(names)) {
-		name, _, _ := strings.Cut(line, " ")
-		documented := slices.ContainsFunc(patterns, func(p string) bool { ok, _ := path.Match(p, name); return ok })
-		if exists := strings.Contains(metrics.String(), "\n# TYPE "+line); name != "#" && exists == documented {
-			t.Errorf("%s: it exists: %v, docs/reference/metrics.md says that it is missing: %v", strings.TrimSpace(line), exists, documented)
+		if strings.HasPrefix(line, "#") {
+			continue
+		}
+		fields := strings.Fields(line)
+		name, kind, quantiles := fields[0], fields[1], fields[2:]
+		matches := func(p string) bool {
+			ok, _ := path.Match(p, strings.TrimSuffix(name, "_total"))
+			return ok && p != "jvm_*" // that stands for those that the list leaves out
+		}
+		documented := slices.ContainsFunc(patterns, matches)
+		exists := strings.Contains(metrics.String(), "\n# TYPE "+name+" "+kind+"\n")
+		if exists == documented {
+			t.Errorf("%s %s: it exists: %v, docs/reference/metrics.md says that it is missing: %v", name, kind, exists, documented)
+		}
+		if !exists || slices.ContainsFunc(strings.Split(withoutQuantiles, "`"), matches) {
+			continue
+		}
+		for _, q := range quantiles {
+			if !regexp.MustCompile(`\n`+name+`\{.*quantile="`+q+`"`).MatchString(metrics.String()) {
+				t.Errorf("%s lacks the quantile %s", name, q)
+			}
 		}
 	}
 }

@@ -89,14 +89,9 @@ func TestApplications(t *testing.T) {
 			t.Errorf("no application is called %q", name)
 		}
 	}
-	kinds, zooKeeper := []string{compatibility.Zabkeeper}, ""
+	kinds := []string{compatibility.Zabkeeper}
 	if !testing.Short() {
-		var err error
-		if zooKeeper, _, err = install("ZooKeeper"); err != nil {
-			t.Error(err)
-		} else {
-			kinds = append(kinds, compatibility.ZooKeeper)
-		}
+		kinds = append(kinds, compatibility.ZooKeeper)
 	}
 	credentialsDir = newCredentials(t)
 	fmt.Fprintln(table, "PROGRAM\tSERVERS\tRESULT\tMEMORY OF A SERVER\tLONGEST STEP\tLEADER KILLED\tROLLING RESTART")
@@ -117,7 +112,7 @@ func TestApplications(t *testing.T) {
 		for _, kind := range kinds {
 			var result string
 			ok := t.Run(a.name+"/"+kind, func(t *testing.T) {
-				servers, addresses := ensemble(t, kind, zooKeeper, a.secure)
+				servers, addresses := ensemble(t, kind, a.secure)
 				if a.chroot {
 					processes.Must(t, processes.Binary, "create", chroot, "--server", addresses)
 					addresses += chroot
@@ -148,12 +143,11 @@ func TestDownload(t *testing.T) {
 }
 
 // ensemble starts three servers, and returns their addresses for the application.
-func ensemble(t *testing.T, kind, zooKeeper string, secure bool) (servers []*compatibility.Server, addresses string) {
+func ensemble(t *testing.T, kind string, secure bool) (servers []*compatibility.Server, addresses string) {
 	t.Helper()
 	c := compatibility.Configuration{
 		Lines: timeouts.Real + "tickTime=2000\ninitLimit=10\nsyncLimit=5\n",
 		Java:  []string{"-Xmx1000m"}, // as zkServer.sh
-		Jars:  zooKeeper,
 	}
 	if secure {
 		addresses = demandLogin(t, &c)

@@ -92,7 +92,7 @@ func TestClientsWithTLS(t *testing.T) {
 	t.Run("Java on a server that stops", func(t *testing.T) {
 		server := cluster.Servers[0]
 		args := append(secureJava(dir), "BusyWriter", server.Client)
-		newest := processes.Prepared(t, "../compatibility/zookeeper_jars.sh", "3.9.7") // Debian's client notices the alert
+		newest := processes.ZooKeeperFromMaven(t, processes.NewestZooKeeper) // Debian's client notices the alert
 		writer := command(t, "java", java(processes.Compile(t, newest, "BusyWriter.java"), args...)...)
 		serve(t, writer, map[string]func(string){"stop": func(string) {
 			server.Signal(syscall.SIGTERM)

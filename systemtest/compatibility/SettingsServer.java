@@ -2,6 +2,7 @@ import java.io.BufferedReader;
 import java.io.File;
 import java.io.FileInputStream;
 import java.io.InputStreamReader;
+import java.io.PrintStream;
 import java.lang.reflect.Field;
 import java.lang.reflect.InvocationTargetException;
 import java.net.URL;
@@ -24,6 +25,8 @@ public class SettingsServer {
         for (String jar : args[0].split(":")) {
             jars.add(new File(jar).toURI().toURL());
         }
+        PrintStream answers = System.out;
+        System.setOut(System.err); // ZooKeeper logs to it
         Properties original = (Properties) System.getProperties().clone();
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
         for (String line; (line = in.readLine()) != null;) {
@@ -44,13 +47,13 @@ public class SettingsServer {
                         servers.add(start(loader, word));
                     }
                 }
-                System.out.println("serving");
+                answers.println("serving");
                 in.readLine();
             } catch (Throwable e) {
                 while (e.getCause() != null) {
                     e = e.getCause();
                 }
-                System.out.println("refused " + e.toString().replace('\n', ' '));
+                answers.println("refused " + e.toString().replace('\n', ' '));
             }
             for (AutoCloseable server : servers) {
                 server.close();

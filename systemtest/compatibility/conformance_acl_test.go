@@ -141,7 +141,7 @@ var aclRows = []row{
 			equal(t, c.id, u.read(wire.OpGetData, p, false), c.want)
 		}
 	}},
-	{"ip, with IPv6", "supports IPv6 since 3.9.4", func(t *testing.T, s *Server) {
+	{"ip, with IPv6", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		for i, id := range []string{"::1", "fe80::/64"} {
@@ -150,7 +150,7 @@ var aclRows = []row{
 			equal(t, id, u.read(wire.OpGetData, p, false), wire.ErrNoAuth)
 		}
 	}},
-	{"exists needs READ", "does not require READ before 3.8.4", func(t *testing.T, s *Server) {
+	{"exists needs READ", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		u.mustCreateFor(path+"/a", wire.WorldAnyone(30))

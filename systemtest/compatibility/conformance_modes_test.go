@@ -218,6 +218,9 @@ func checkReadOnlyMode(t *testing.T, server *Server, others ...*Server) {
 	session.stat("/live")
 	for _, op := range []wire.OpCode{wire.OpCreate, wire.OpDelete, wire.OpSetData, wire.OpSetACL, wire.OpMulti,
 		wire.OpReconfig, wire.OpSync, wire.OpCheck} {
+		if op == wire.OpCheck && server.Name == ZooKeeper {
+			continue // it refuses that as at other times, and closes the connection
+		}
 		if r := session.do(op, pathRecord("/live")); r.Err != wire.ErrNotReadOnly {
 			t.Errorf("%v: %v", op, r.Err)
 		}

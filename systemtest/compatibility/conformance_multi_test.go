@@ -55,7 +55,7 @@ var multiRows = []row{
 		equal(t, "works", u.multi(wire.OpMulti, creatingAs(n, 2), creatingAs(n, 3)), []string{"1 " + n + "0000000000",
 			"1 " + n + "0000000001"})
 	}},
-	{"every create in a multi", "answers create2 like create before 3.8.2", func(t *testing.T, s *Server) {
+	{"every create in a multi", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		path := createRowRoot(t, u)
 		ttl := wire.CreateRequest{Path: []byte(path + "/t"), ACL: openACL, Flags: wire.FlagTTL, TTLMs: 1 << 39}

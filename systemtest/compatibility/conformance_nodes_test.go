@@ -252,7 +252,7 @@ var nodeRows = []row{
 			}
 		}
 	}},
-	{"check outside a multi is refused", "carries it out, and sometimes does not answer it", func(t *testing.T, s *Server) {
+	{"check outside a multi is refused", "", func(t *testing.T, s *Server) {
 		u := connect(t, s)
 		equal(t, "check", u.do(wire.OpCheck, pathVersion("/", -1)).Err, wire.ErrUnimplemented)
 		u.wantClosed()

@@ -2,6 +2,7 @@ package compatibility
 
 import (
 	"fmt"
+	"os/exec"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -12,7 +13,7 @@ import (
 // row checks one feature that clients or operators can see against a server.
 type row struct {
 	name string
-	// zooKeeperLacks says what the installed ZooKeeper does not do yet, or does wrong. Such a row is checked
+	// zooKeeperLacks says what the newest ZooKeeper does not do, or does wrong. Such a row is checked
 	// against zabkeeper alone.
 	zooKeeperLacks string
 	check          func(t *testing.T, s *Server)
@@ -29,7 +30,7 @@ func (r row) run(t *testing.T, servers ...*Server) {
 
 // kinds returns the kinds of servers that are installed.
 func kinds() []string {
-	if ZooKeeperInstalled() {
+	if _, err := exec.LookPath("mvn"); err == nil && ZooKeeperInstalled() {
 		return []string{Zabkeeper, ZooKeeper}
 	}
 	return []string{Zabkeeper}

@@ -188,7 +188,7 @@ var watchRows = []row{
 		session.mustCreate(path+"/19-4999", "", 0)
 		other.wantEvents("Created "+path+"/0-0", "Created "+path+"/19-4999")
 	}},
-	{"zxid of an event", "sends -1 before 3.9.0", func(t *testing.T, s *Server) {
+	{"zxid of an event", "", func(t *testing.T, s *Server) {
 		u, v := connect(t, s), connect(t, s)
 		path := createRowRoot(t, u)
 		v.read(wire.OpGetData, path, true)
@@ -287,7 +287,7 @@ var watchListRows = []row{
 		session.set(path, "y", -1)
 		other.wantEvents()
 	}},
-	{"all kinds of watches on one path", "keeps only the last one before 3.9.0", func(t *testing.T, s *Server) {
+	{"all kinds of watches on one path", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		session.addWatch(path, wire.WatchPersistent)
@@ -314,7 +314,7 @@ var watchListRows = []row{
 		v.wantEvents("DataChanged "+path+"/p", "Created "+path+"/p/c", "ChildrenChanged "+path+"/p",
 			"Created "+path+"/absent")
 	}},
-	{"removing one kind of persistent watch", "does not have these types before 3.9.0", func(t *testing.T, s *Server) {
+	{"removing one kind of persistent watch", "", func(t *testing.T, s *Server) {
 		session := connect(t, s)
 		path := createRowRoot(t, session)
 		for _, kind := range []int32{4, 5} {

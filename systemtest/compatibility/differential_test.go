@@ -44,17 +44,16 @@ type pair struct {
 	answerCounts    map[string]int // how often zabkeeper gave each answer
 }
 
-// TestDifferential compares zabkeeper with Debian's ZooKeeper, and in the full tier also with the newest.
+// TestDifferential compares zabkeeper with the newest ZooKeeper, and in the full tier also with Debian's.
 func TestDifferential(t *testing.T) {
-	t.Run("Debian", func(t *testing.T) { compareSequences(t, Configuration{}, intendedDifferences) })
-	t.Run(newestZooKeeper, func(t *testing.T) {
+	t.Run(processes.NewestZooKeeper, func(t *testing.T) {
+		compareSequences(t, Configuration{}, slices.Concat(intendedDifferences, differencesFromNewest))
+	})
+	t.Run("Debian", func(t *testing.T) {
 		if testing.Short() {
 			t.Skip("only in the full tier: go test -run Differential ./systemtest/compatibility")
 		}
-		processes.NeedProgram(t, "mvn")
-		jars := processes.Prepared(t, "./zookeeper_jars.sh", newestZooKeeper)
-		reference := Configuration{Jars: jars + ":" + processes.ZooKeeperJars}
-		compareSequences(t, reference, slices.Concat(intendedDifferences, differencesFromNewest))
+		compareSequences(t, Configuration{Jars: processes.ZooKeeperJars}, intendedDifferences)
 	})
 }
 

@@ -20,8 +20,7 @@ const EnsemblePorts = 3 * EnsembleSize
 // NewEnsemble starts three servers of a kind, and waits until all serve. They end with the test.
 func NewEnsemble(t testing.TB, kind string, c Configuration) []*Server {
 	t.Helper()
-	processes.Need(t, kind, kind == Zabkeeper || c.Jars != "" || ZooKeeperInstalled())
-	all, err := startEnsemble(kind, memoryDir(t), processes.FreePorts(t, EnsemblePorts), c)
+	all, err := startEnsemble(kind, memoryDir(t), processes.FreePorts(t, EnsemblePorts), withJars(t, kind, c))
 	t.Cleanup(func() {
 		for _, s := range all {
 			s.Kill()

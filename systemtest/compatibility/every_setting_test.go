@@ -28,9 +28,6 @@ import (
 var everySetting = flag.String("settings", "", "compare all spellings of the values of settings whose names match this expression;\n"+
 	"'.' compares all")
 
-// comparedVersion is the ZooKeeper that TestEverySetting runs.
-const comparedVersion = "3.9.7"
-
 // TestEverySetting starts ZooKeeper and this server with the same zoo.cfg, for one value of most settings of ZooKeeper and
 // for surprising ones, and compares what a client and the word conf see. With -settings it compares several spellings of
 // the values of every setting, which takes some minutes.
@@ -187,9 +184,8 @@ const startsMax = 40
 // newSettingsServer begins a JVM that ends with the test.
 func newSettingsServer(t *testing.T) *settingsServer {
 	t.Helper()
-	processes.NeedProgram(t, "mvn")
 	processes.NeedProgram(t, "javac")
-	jars := processes.Prepared(t, "./zookeeper_jars.sh", comparedVersion)
+	jars := processes.ZooKeeperFromMaven(t, processes.NewestZooKeeper)
 	z := &settingsServer{classes: processes.Compile(t, ".", "SettingsServer.java"), jars: jars}
 	z.begin(t)
 	t.Cleanup(func() { z.end() })

@@ -22,8 +22,8 @@ import (
 //   - requests that are sent together with a setACL, which ZooKeeper may check against the old ACL, and hard quotas,
 //     which it checks without the requests in flight;
 //   - a truncated auth packet, which gets error -5 like any other request, and SASL;
-//   - check outside of a multi, for which ZooKeeper writes a transaction that it cannot read, so that it never starts
-//     again;
+//   - check outside of a multi, for which ZooKeeper 3.8.0 writes a transaction that it cannot read, so that it never
+//     starts again;
 //   - addWatch with a null path, after which ZooKeeper never closes the connection.
 //
 // They also avoid /zookeeper/config, which has a child only in zabkeeper. TestStates and a conformance row compare it.
@@ -105,7 +105,7 @@ var intendedDifferences = []intendedDifference{
 	}},
 }
 
-// differencesFromNewest are allowed in addition for newestZooKeeper. The comparison with Debian's
+// differencesFromNewest are allowed in addition for the newest ZooKeeper. The comparison with Debian's
 // checks these cases exactly.
 var differencesFromNewest = []intendedDifference{
 	{"setWatches also reports a change of a znode that the client may not read", func(s *step, _, b *observation) (int, int) {

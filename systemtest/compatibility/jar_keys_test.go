@@ -17,9 +17,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// keysVersion is the ZooKeeper whose keys the table of settings must have.
-const keysVersion = "3.10.0"
-
 var (
 	javaProperty = regexp.MustCompile(`^zookeeper\.[\w.-]+$`)
 	bareKey      = regexp.MustCompile(`^[a-z][\w.-]+$`)
@@ -35,8 +32,8 @@ var notSettings = strings.Fields(`
 func TestEveryKeyOfZooKeeperHasARow(t *testing.T) {
 	t.Parallel()
 	processes.NeedProgram(t, "mvn")
-	jars := filepath.SplitList(processes.Prepared(t, "./zookeeper_jars.sh", keysVersion))
-	at := slices.IndexFunc(jars, func(jar string) bool { return filepath.Base(jar) == "zookeeper-"+keysVersion+".jar" })
+	jars := filepath.SplitList(processes.ZooKeeperFromMaven(t, processes.NewestZooKeeper))
+	at := slices.IndexFunc(jars, func(jar string) bool { return filepath.Base(jar) == "zookeeper-"+processes.NewestZooKeeper+".jar" })
 	require.GreaterOrEqual(t, at, 0, jars)
 	jar, err := zip.OpenReader(jars[at])
 	require.NoError(t, err)

@@ -3,6 +3,7 @@ package compatibility
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -62,6 +63,19 @@ var shellLines = []string{
 	"delete /b\ncreate /b\n", "delete /b\nget /b\n", "get /b\nquit\n", "create -e /e\ncreate /e/child\nstat /e\n",
 }
 
+// viewOfShell runs shellLines against a server.
+func (s scripts) viewOfShell(address string) view {
+	v := view{}
+	for _, line := range shellLines {
+		input, args := line, []string{"-waitforconnection", "-server", address}
+		if !strings.Contains(line, "\n") {
+			input, args = "", append(args, strings.Fields(line)...)
+		}
+		v[fmt.Sprintf("running: zkCli.sh %q", line)] = s.run(input, "zkCli.sh", args...)
+	}
+	return v
+}
+
 // viewOfScripts starts a server with the scripts of a kind, uses it, and stops it.
 func viewOfScripts(t *testing.T, kind, jars string, port int) view {
 	s := newScripts(t, kind, jars)
@@ -80,13 +94,7 @@ func viewOfScripts(t *testing.T, kind, jars string, port int) view {
 	defer s.run("", "zkServer.sh", "stop")
 	server("stopped", "version", "status", "stop", "start")
 	await()
-	for _, line := range shellLines {
-		input, args := line, []string{"-waitforconnection", "-server", address}
-		if !strings.Contains(line, "\n") {
-			input, args = "", append(args, strings.Fields(line)...)
-		}
-		v[fmt.Sprintf("running: zkCli.sh %q", line)] = s.run(input, "zkCli.sh", args...)
-	}
+	maps.Copy(v, s.viewOfShell(address))
 	server("running", "status", "start", "restart")
 	await()
 	server("running", "stop")
@@ -96,7 +104,7 @@ func viewOfScripts(t *testing.T, kind, jars string, port int) view {
 // TestStatesOfScripts compares what zkServer.sh and zkCli.sh print, and whether they succeed.
 func TestStatesOfScripts(t *testing.T) {
 	if !*allStates {
-		t.Skip("too slow for CI, and downloads ZooKeeper; 'make states' runs it")
+		t.Skip("too slow for CI; 'make states' runs it")
 	}
 	jars, port := referenceJars(t), processes.FreePorts(t, 1)[0]
 	compareViews(t, viewOfScripts(t, ZooKeeper, jars, port), viewOfScripts(t, Zabkeeper, jars, port))

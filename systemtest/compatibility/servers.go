@@ -67,7 +67,7 @@ type Configuration struct {
 	JAAS      string   // the text of a file with users; may be empty
 	Java      []string // flags for ZooKeeper's JVM
 	Flags     []string // for zabkeeper
-	Jars      string   // ZooKeeper's class path; empty means Debian's
+	Jars      string   // ZooKeeper's class path; empty means Debian's, but the newest for New and NewEnsemble
 	Observers int      // how many servers of an ensemble are observers: the last ones
 	Logs      bool     // keep the logs in a dataLogDir, "logs" next to "data"
 	// Numbers are the server numbers of an ensemble; nil means 1, 2 and 3.
@@ -101,13 +101,25 @@ func New(t testing.TB, kind string, c Configuration) *Server {
 
 func start(t testing.TB, kind string, c Configuration) (*Server, error) {
 	t.Helper()
-	processes.Need(t, kind, kind == Zabkeeper || ZooKeeperInstalled())
-	s, err := newServer(kind, memoryDir(t), processes.FreePorts(t, 1)[0], c)
+	s, err := newServer(kind, memoryDir(t), processes.FreePorts(t, 1)[0], withJars(t, kind, c))
 	if err != nil {
 		return nil, err
 	}
 	t.Cleanup(func() { s.Kill() })
 	return s, s.Start()
+}
+
+// withJars chooses the newest ZooKeeper, unless c names another one.
+func withJars(t testing.TB, kind string, c Configuration) Configuration {
+	t.Helper()
+	if kind != ZooKeeper {
+		return c
+	}
+	processes.Need(t, kind, ZooKeeperInstalled())
+	if c.Jars == "" {
+		c.Jars = processes.ZooKeeperFromMaven(t, processes.NewestZooKeeper)
+	}
+	return c
 }
 
 // memoryDir returns a directory in memory if the system has one: these tests are not about disks.
@@ -163,7 +175,8 @@ func newServer(kind, dir string, port int, configuration Configuration) (*Server
 		flags := slices.Concat(quickJava, []string{"-Xmx3g", "-Dzookeeper.forceSync=no",
 			"-Dznode.container.checkIntervalMs=86400000", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}, configuration.Java)
 		if configuration.JAAS != "" {
-			flags = append(flags, "-Djava.security.auth.login.config="+filepath.Join(dir, jaasName))
+			flags = append(flags, "-Djava.security.auth.login.config="+filepath.Join(dir, jaasName),
+				"-Dzookeeper.fips-mode=false") // otherwise, it refuses DIGEST-MD5
 		}
 		server.Args = server.ZooKeeperArgs(configuration.Jars, flags...)
 	}

@@ -30,7 +30,7 @@ var remainingDifferences = []acceptedDifference{
 		"zabkeeper's files are not in that folder. A script that copied it would back up the outdated files of a ZooKeeper."},
 	{`initial_configuration`, `^initial_configuration = .*\n`,
 		"zabkeeper shows the lines of conf. ZooKeeper shows its file, but null in an ensemble. No known program reads it."},
-	{`envi$|environment`, `^(java|go|os\.memory)\..*\n`,
+	{`envi$|environment`, `^(java|go|jvm\.memory)\..*\n`,
 		"There is no JVM."},
 	{`system_properties`, `^.* =.*\n`,
 		"There is no JVM."},

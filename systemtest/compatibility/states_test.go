@@ -17,9 +17,7 @@ import (
 
 // This file compares what programs see of a server besides their own requests, with the same files and in the same state.
 
-var allStates = flag.Bool("all-states", false, "compare all set-ups and the scripts, with ZooKeeper "+newestZooKeeper+"; needs Maven")
-
-const newestZooKeeper = "3.9.7"
+var allStates = flag.Bool("all-states", false, "compare all set-ups and the scripts")
 
 // setUp is a kind of zoo.cfg.
 type setUp struct {
@@ -43,14 +41,11 @@ var setUps = []setUp{
 	{name: "TLS and a warning", secure: true},
 }
 
-// referenceJars returns the class path of the ZooKeeper to compare with. Debian's has the libraries of the admin server and the shell.
+// referenceJars returns the class path of the ZooKeeper to compare with.
 func referenceJars(t *testing.T) string {
 	t.Helper()
 	processes.Need(t, ZooKeeper, ZooKeeperInstalled())
-	if !*allStates {
-		return processes.ZooKeeperJars
-	}
-	return processes.Prepared(t, "./zookeeper_jars.sh", newestZooKeeper) + ":" + processes.ZooKeeperJars
+	return processes.ZooKeeperFromMaven(t, processes.NewestZooKeeper)
 }
 
 // testbed is a set-up with its ports. Both kinds of servers use them, one after the other, so that their answers can be equal.
@@ -162,7 +157,7 @@ func TestStates(t *testing.T) {
 // TestStatesDuringReplacement compares a ZooKeeper that follows with the server that has taken its place.
 func TestStatesDuringReplacement(t *testing.T) {
 	if !*allStates {
-		t.Skip("too slow for CI, and downloads ZooKeeper; 'make states' runs it")
+		t.Skip("too slow for CI; 'make states' runs it")
 	}
 	testbed := newTestbed(t, setUp{config: Configuration{Places: SamePorts}}, referenceJars(t))
 	dir := memoryDir(t)

@@ -37,7 +37,7 @@ func TestCopies(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			o := &original{random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir()}
 			if seed%2 == 0 || *soakWith != "" {
-				o.jars = jars(t, cmp.Or(*soakWith, newerZooKeeper))
+				o.jars = jars(t, cmp.Or(*soakWith, processes.NewestZooKeeper))
 			}
 			o.run(t)
 		})

@@ -49,7 +49,7 @@ func TestFoundingTime(t *testing.T) {
 	if *foundingZnodes == 0 {
 		t.Skip("a measurement: go test ./systemtest/migration -v -run FoundingTime -founding-znodes 1000000")
 	}
-	hosts := newHosts(t, *foundingZnodes, compatibility.Configuration{Jars: jars(t, cmp.Or(*soakWith, newerZooKeeper)),
+	hosts := newHosts(t, *foundingZnodes, compatibility.Configuration{Jars: jars(t, cmp.Or(*soakWith, processes.NewestZooKeeper)),
 		Flags: []string{"--log-level", "info"}})
 	leader := hosts.leader()
 	for i := range hosts.old {

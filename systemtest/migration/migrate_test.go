@@ -27,10 +27,11 @@ var (
 	nodes  = flag.Int("nodes", 2000, "the number of znodes at the start; every fifth round of TestMigrate uses a million")
 )
 
-// newerZooKeeper is the version for every other pair of rounds. The other rounds use Debian's version.
+// The versions that the tests move from, besides the newest and Debian's.
 const (
-	newerZooKeeper  = "3.9.7"
-	oldestZooKeeper = "3.4.14"
+	previousZooKeeper = "3.9.7"
+	olderZooKeeper    = "3.8.6" // for TestSwaps, in which Debian's loses acknowledged writes without any help
+	oldestZooKeeper   = "3.4.14"
 )
 
 // TestMigrate migrates to a new cluster, and with -back to the old ensemble again, while clients in three languages
@@ -40,9 +41,7 @@ func TestMigrate(t *testing.T) {
 	t.Parallel()
 	for round := range *rounds {
 		m := move{random: rand.New(rand.NewPCG(rand.Uint64(), 0)), nodes: *nodes}
-		if round%4 >= 2 {
-			m.version = newerZooKeeper
-		}
+		m.version = []string{"", processes.NewestZooKeeper, "", previousZooKeeper}[round/2%4]
 		if round%5 == 4 {
 			m.nodes = 1_000_000
 		}

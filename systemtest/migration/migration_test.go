@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -185,21 +184,21 @@ func jars(t *testing.T, version string) string {
 	if version == "" {
 		return ""
 	}
-	maven.Lock()
-	defer maven.Unlock()
-	if known, ok := classPaths[version]; ok {
-		return known
-	}
-	classPath := processes.Prepared(t, "../compatibility/zookeeper_jars.sh", version)
-	classPaths[version] = classPath
-	return classPath
+	return processes.ZooKeeperFromMaven(t, version)
 }
 
-// classPaths has what jars has found, because Maven takes seconds.
-var (
-	classPaths = map[string]string{}
-	maven      sync.Mutex
-)
+// forRecentVersions runs a test with the newest ZooKeeper, and without -short also with the one before it.
+func forRecentVersions(t *testing.T, test func(t *testing.T, jars string)) {
+	t.Helper()
+	for _, version := range []string{processes.NewestZooKeeper, previousZooKeeper} {
+		t.Run(version, func(t *testing.T) {
+			if testing.Short() && version == previousZooKeeper {
+				t.Skip("only in the full tier")
+			}
+			test(t, jars(t, version))
+		})
+	}
+}
 
 func kill(servers []*compatibility.Server) {
 	for _, s := range servers {

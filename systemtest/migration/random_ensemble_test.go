@@ -44,8 +44,9 @@ type ensembleSpec struct {
 func randomSpec(r *rand.Rand) *ensembleSpec {
 	sometimes := func(oneIn int) bool { return r.IntN(oneIn) == 0 }
 	oneOf := func(all ...string) string { return all[r.IntN(len(all))] }
-	spec := &ensembleSpec{Version: oneOf(newerZooKeeper, newerZooKeeper, olderZooKeeper), Relative: sometimes(3), Kerberos: sometimes(4),
-		Addresses: sometimes(3), Kill: sometimes(2), TLS: oneOf("", "", "", "per host", "per host", "shared"), Ports: "same"}
+	spec := &ensembleSpec{Version: oneOf(processes.NewestZooKeeper, previousZooKeeper, olderZooKeeper), Relative: sometimes(3),
+		Kerberos: sometimes(4), Addresses: sometimes(3), Kill: sometimes(2),
+		TLS: oneOf("", "", "", "per host", "per host", "shared"), Ports: "same"}
 	layouts := [][2]string{{"data", ""}, {"data", "data"}, {"data", "data/"}, {"data", "data/log"}, {"data", "data/txlog"},
 		{"data", "log"}, {"log/data", "log"}}
 	layout := layouts[r.IntN(len(layouts))]

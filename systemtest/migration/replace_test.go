@@ -27,7 +27,7 @@ import (
 func TestReplaceStandalone(t *testing.T) {
 	t.Parallel()
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
-	for _, version := range []string{"", newerZooKeeper} {
+	for _, version := range []string{"", previousZooKeeper, processes.NewestZooKeeper} {
 		t.Run("version "+version, func(t *testing.T) {
 			c := compatibility.Configuration{Jars: jars(t, version), Logs: version != "", Lines: "snapCount=100\n"}
 			replaceStandalone(t, c)
@@ -70,7 +70,7 @@ func replaceStandalone(t *testing.T, configuration compatibility.Configuration) 
 	new.Kill()
 
 	if _, err := compatibility.StartZooKeeper(dir, ports[0], configuration); err == nil ||
-		configuration.Jars == "" && !strings.Contains(err.Error(), "(Is a directory)") { // the other version has no logger
+		configuration.Jars == "" && !strings.Contains(err.Error(), "(Is a directory)") { // not every version has a logger
 		t.Errorf("ZooKeeper on closed files: %v", err)
 	}
 	again := startIn(t, compatibility.StartZabkeeper, dir, ports[0], configuration)
@@ -121,12 +121,14 @@ func TestReplaceEnsemble(t *testing.T) {
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
 	for name, singly := range map[string]bool{"all at once": false, "one after the other": true} {
 		t.Run(name, func(t *testing.T) {
-			c := compatibility.Configuration{Host: "127.0.0.2", Jars: jars(t, newerZooKeeper),
-				Logs: !singly, Lines: "initLimit=20\nsyncLimit=10\nsnapCount=300\n"}
-			if singly {
-				c.Places, c.Flags = compatibility.AnywhereForItself, []string{"--one-by-one=false"}
-			}
-			replaceEnsemble(t, singly, c)
+			forRecentVersions(t, func(t *testing.T, jars string) {
+				c := compatibility.Configuration{Host: "127.0.0.2", Jars: jars,
+					Logs: !singly, Lines: "initLimit=20\nsyncLimit=10\nsnapCount=300\n"}
+				if singly {
+					c.Places, c.Flags = compatibility.AnywhereForItself, []string{"--one-by-one=false"}
+				}
+				replaceEnsemble(t, singly, c)
+			})
 		})
 	}
 }

@@ -146,7 +146,11 @@ func (p *hosts) leader() int {
 // acknowledged write is lost, and sessions continue.
 func TestReplaceOneByOne(t *testing.T) {
 	t.Parallel()
-	hosts := newHosts(t, 0, compatibility.Configuration{Jars: jars(t, newerZooKeeper), Logs: true, Lines: "snapCount=300\n",
+	forRecentVersions(t, replaceOneByOne)
+}
+
+func replaceOneByOne(t *testing.T, jars string) {
+	hosts := newHosts(t, 0, compatibility.Configuration{Jars: jars, Logs: true, Lines: "snapCount=300\n",
 		Flags: []string{"--log-level", "info"}, Host: "0.0.0.0", Places: compatibility.AnywhereForItself})
 	session := connect(t, addresses(hosts.old)...)
 	change(t, rand.New(rand.NewPCG(1, 1)), session, 300)

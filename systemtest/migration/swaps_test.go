@@ -24,9 +24,6 @@ var (
 	machines = flag.Bool("machines", false, "TestSwaps gives each server a network namespace, as root")
 )
 
-// olderZooKeeper is the version for every other pair of rounds of TestSwaps. Debian's loses acknowledged writes without any help.
-const olderZooKeeper = "3.8.6"
-
 // TestSwaps replaces all ZooKeepers of an ensemble, one after the other, while clients in three languages write, hold locks and
 // watch. No acknowledged write is lost, no session expires, and no lock is held twice.
 func TestSwaps(t *testing.T) {
@@ -49,9 +46,11 @@ type swapRound struct {
 }
 
 func newSwapRound(seed uint64) *swapRound {
-	round := &swapRound{seed: seed, random: rand.New(rand.NewPCG(seed, 0)), version: newerZooKeeper, servers: 3, kill: seed%2 == 1}
+	round := &swapRound{seed: seed, random: rand.New(rand.NewPCG(seed, 0)), version: processes.NewestZooKeeper, servers: 3, kill: seed%2 == 1}
 	if seed/2%2 == 1 {
 		round.version = olderZooKeeper
+	} else if seed/8%2 == 1 {
+		round.version = previousZooKeeper
 	}
 	if seed/4%2 == 1 {
 		round.servers = 5

@@ -21,7 +21,7 @@ go test -c -o $built/tests ./$here
 cp "$(systemtest/upgrades/build_release.sh "$last" program)" $built/release/zabkeeper
 tar -x -f "$(systemtest/upgrades/build_release.sh "$last" source)" -C $built/release packaging/kubernetes/chart
 jlink --add-modules java.se,jdk.crypto.ec,jdk.management,jdk.unsupported --output $built/zookeeper/java
-jars=$(systemtest/compatibility/zookeeper_jars.sh 3.9.7 | tr : '\n' | tail -n +2)
+jars=$(systemtest/compatibility/zookeeper_jars.sh | tr : '\n' | tail -n +2)
 cp $jars $built/zookeeper/jars
 cp $here/testdata/zookeeper.sh $built/zookeeper
 chmod -R a+rX $built

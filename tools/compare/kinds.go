@@ -18,7 +18,7 @@ const (
 )
 
 // zooKeeperVersion is the release that is fetched from Maven Central.
-const zooKeeperVersion = "3.9.7"
+var zooKeeperVersion = processes.NewestZooKeeper
 
 // peerNames lists all peers in the order of the table.
 var peerNames = []string{zabkeeper, zooKeeper, floor}

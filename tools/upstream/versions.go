@@ -1,12 +1,15 @@
 package main
 
-// The versions of everything that the tests need. That of go-zookeeper is in go.mod.
+import "github.com/zabkeeper/zabkeeper/systemtest/processes"
+
+var zookeeperVersion = processes.NewestZooKeeper
+
+// The versions of everything else that the tests need. That of go-zookeeper is in go.mod.
 const (
-	zookeeperVersion = "3.9.7"
-	curatorVersion   = "5.9.0"
-	consoleVersion   = "1.6.2"  // of JUnit's console, for the JUnit that Curator uses
-	jacksonVersion   = "2.18.1" // the one that Curator uses
-	kazooVersion     = "2.11.0"
+	curatorVersion = "5.9.0"
+	consoleVersion = "1.6.2"  // of JUnit's console, for the JUnit that Curator uses
+	jacksonVersion = "2.18.1" // the one that Curator uses
+	kazooVersion   = "2.11.0"
 )
 
 // kazooRequirements are the packages that kazoo's tests import.

@@ -5,7 +5,7 @@ import "regexp"
 // zooKeeperClient returns the tests of ZooKeeper's own client: those that start a server and then only use it as clients
 // do. The other classes look inside the server, or start an ensemble inside their process.
 func zooKeeperClient() *javaTests {
-	const version = "<version>" + zookeeperVersion + "</version>"
+	version := "<version>" + zookeeperVersion + "</version>"
 	return &javaTests{
 		title:    "zookeeper " + zookeeperVersion,
 		versions: "<groupId>org.apache.zookeeper</groupId><artifactId>parent</artifactId>" + version,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -145,7 +146,7 @@ func serversIn(text string) []Server {
 // serversOf returns the members with their client addresses, sorted by number.
 func serversOf(members []wire.EnsembleServer) (out []Server) {
 	for _, m := range members {
-		out = append(out, Server{ID: m.Number, Address: m.ClientAddress()})
+		out = append(out, Server{ID: m.Number, Address: memberlist.Address(&m, false)})
 	}
 	slices.SortFunc(out, func(a, b Server) int { return int(int64(a.ID) - int64(b.ID)) })
 	return out

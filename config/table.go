@@ -64,11 +64,14 @@ func (r *Row) ClientAddress() string {
 }
 
 // ClientHost returns the host for clients, which can be another one than for servers.
-func (r *Row) ClientHost() string {
-	if r.clientHost == "" || (wire.EnsembleAddress{Host: r.clientHost}).Anywhere() {
+func (r *Row) ClientHost() string { return r.orOwnHost(r.clientHost) }
+
+// orOwnHost returns the host of a port for clients, or the server's host if that port is open on all addresses.
+func (r *Row) orOwnHost(host string) string {
+	if host == "" || (wire.EnsembleAddress{Host: host}).Anywhere() {
 		return r.Host
 	}
-	return r.clientHost
+	return host
 }
 
 // isUnspecified reports whether the row has an unspecified address, such as 0.0.0.0, which others cannot
@@ -86,6 +89,9 @@ func (r *Row) Server() *wire.EnsembleServer {
 	s := &wire.EnsembleServer{Number: r.ID, Host: r.Host, QuorumPort: r.LeaderPort, ElectionPort: r.ServerPort, Observer: r.Observer}
 	if r.ClientPort != 0 {
 		s.ClientHost, s.ClientPort = r.ClientHost(), r.ClientPort
+	}
+	if r.securePort != 0 {
+		s.SecureHost, s.SecurePort = r.orOwnHost(r.secureHost), r.securePort
 	}
 	return s
 }
@@ -116,14 +122,14 @@ func (t *Table) HasZero() bool {
 	return row != nil && row.isZero
 }
 
-// Lines returns the rows as server lines. Unlike Row.Server, it includes the host for clients only if the operator
+// Lines returns the rows as server lines. Unlike Row.Server, it includes a host for clients only if the operator
 // wrote one.
 func (t *Table) Lines() []wire.EnsembleServer {
 	var lines []wire.EnsembleServer
 	for i := range t.Rows {
 		if r := &t.Rows[i]; r.ServerPort != 0 {
 			line := r.Server()
-			line.ClientHost = r.clientHost
+			line.ClientHost, line.SecureHost = r.clientHost, r.secureHost
 			lines = append(lines, *line)
 		}
 	}

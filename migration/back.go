@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
@@ -20,6 +21,8 @@ import (
 type HandOver struct {
 	From *Copier // connected to the cluster
 	To   *learner.Leader
+	// DialTLS connects to those ZooKeeper servers that have only a secure port. It may be nil if there are none.
+	DialTLS client.Dialer
 	// Log prints messages for people.
 	Log func(format string, args ...any)
 }
@@ -61,8 +64,8 @@ func announcement(members, ensemble []wire.EnsembleServer) (lines []string) {
 		highest, hasAddress[m.ClientAddress()] = max(highest, m.Number), true
 	}
 	for i, s := range ensemble {
-		if hasAddress[s.ClientAddress()] {
-			continue // an earlier run has added it
+		if s.ClientPort == 0 || hasAddress[s.ClientAddress()] {
+			continue // Curator adopts no secure port, or an earlier run has added it
 		}
 		host, _, _ := net.SplitHostPort(s.ClientAddress()) // the line may only have a port
 		observer := wire.EnsembleServer{
@@ -98,7 +101,9 @@ func (b *HandOver) Run(ctx context.Context) error {
 		return err
 	}
 	for _, s := range b.To.Ensemble {
-		b.From.Forward = append(b.From.Forward, s.ClientAddress())
+		if s.ClientPort != 0 { // the cluster passes clients on without TLS
+			b.From.Forward = append(b.From.Forward, s.ClientAddress())
+		}
 	}
 	if err := b.From.forward(); err != nil {
 		b.Log("the cluster cannot pass clients on to the ensemble: %v", err)
@@ -190,12 +195,22 @@ func (b *HandOver) AwaitEnsemble(ctx context.Context) error {
 	defer cancel()
 	var servers []string
 	for _, s := range b.To.Ensemble {
-		servers = append(servers, s.ClientAddress())
+		servers = append(servers, memberlist.Address(&s, false))
 	}
-	if err := FlushCaches(ctx, servers); err != nil {
+	if err := FlushCaches(ctx, b.dial, servers); err != nil {
 		return fmt.Errorf("the ensemble has taken over, but can lose data until you restart its servers, one at a time: %w", err)
 	}
 	return nil
+}
+
+// dial connects to one of the ZooKeeper servers, with TLS if it has no plain port.
+func (b *HandOver) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	for _, s := range b.To.Ensemble {
+		if memberlist.IsTLSOnly(&s) && memberlist.SecureAddress(&s) == address && b.DialTLS != nil {
+			return b.DialTLS(ctx, network, address)
+		}
+	}
+	return client.DefaultDialer(ctx, network, address)
 }
 
 // electionTimeout is how long the ZooKeeper servers may need to elect a leader.
@@ -208,7 +223,7 @@ func (b *HandOver) awaitServing(ctx context.Context) error {
 	defer cancel()
 	for i, s := range b.To.Ensemble {
 		for {
-			answer, err := client.FourLetterWord(ctx, s.ClientAddress(), "srvr")
+			answer, err := client.Ask(ctx, b.dial, memberlist.Address(&s, false), "srvr")
 			if r := remote.ParseSrvr(answer).Role; r != "" && (r == role.Observer) == s.Observer {
 				break
 			}

@@ -23,13 +23,13 @@ const cachedTransactions = 500
 // FlushCaches makes an ensemble that has just taken over commit transactions that change nothing,
 // until each of its servers has cached only those of the ensemble's own epoch. What a server has
 // cached as an observer has wrong zxids, so a follower that caught up from it could lose data.
-func FlushCaches(ctx context.Context, servers []string) error {
+func FlushCaches(ctx context.Context, dial client.Dialer, servers []string) error {
 	for requests := cachedTransactions; ; {
-		err := commitNothing(ctx, servers, requests)
+		err := commitNothing(ctx, dial, servers, requests)
 		if errors.Is(err, wire.ErrSessionClosedRequireSASLAuth) {
 			requests = 0 // the start and the end of a session are transactions too
 		}
-		behind := lacksTransactions(ctx, servers)
+		behind := lacksTransactions(ctx, dial, servers)
 		if behind == "" {
 			return nil
 		}
@@ -41,8 +41,8 @@ func FlushCaches(ctx context.Context, servers []string) error {
 
 // commitNothing opens a session, and checks the root's version in the given number of requests.
 // ZooKeeper logs such a request even if an ACL forbids it.
-func commitNothing(ctx context.Context, servers []string, requests int) error {
-	session, err := client.Dial(ctx, client.Options{Servers: servers})
+func commitNothing(ctx context.Context, dial client.Dialer, servers []string, requests int) error {
+	session, err := client.Dial(ctx, client.Options{Servers: servers, Dialer: dial})
 	if err != nil {
 		return err
 	}
@@ -60,10 +60,10 @@ func commitNothing(ctx context.Context, servers []string, requests int) error {
 }
 
 // lacksTransactions returns a server that has applied too few transactions of the newest epoch, or "".
-func lacksTransactions(ctx context.Context, servers []string) string {
+func lacksTransactions(ctx context.Context, dial client.Dialer, servers []string) string {
 	applied := make([]zxid.Zxid, len(servers))
 	for i, address := range servers {
-		reply, _ := client.FourLetterWord(ctx, address, "srvr") // a silent server has applied nothing
+		reply, _ := client.Ask(ctx, dial, address, "srvr") // a silent server has applied nothing
 		applied[i] = remote.ParseSrvr(reply).Zxid
 	}
 	enough := zxid.New(slices.Max(applied).Epoch(), cachedTransactions)

@@ -30,7 +30,7 @@ func ReadEnsemble(file string) ([]wire.EnsembleServer, error) {
 		switch {
 		case s.Number == 0:
 			err = errors.New("server.0 cannot follow, because 'lead' needs this number; give the server a free one")
-		case s.ClientPort == 0:
+		case s.ClientPort == 0 && s.SecurePort == 0:
 			err = fmt.Errorf("server.%d has no client port: add ;HOST:PORT to its line", s.Number)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -111,7 +112,7 @@ func clientAddresses(ctx context.Context, to *Copier) (addresses []string, err e
 	defer func() { _ = cluster.Close(ctx) }() // its session owns nothing
 	members, err := ensembleMembers(ctx, cluster)
 	for _, m := range members {
-		if a := m.ClientAddress(); a != "" {
+		if a := memberlist.Address(&m, false); a != "" {
 			addresses = append(addresses, a)
 		}
 	}

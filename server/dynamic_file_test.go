@@ -40,7 +40,7 @@ func TestDynamicFileFollowsTheMembers(t *testing.T) {
 	require.NoError(t, f.update(1, members))
 	check("# mine\n" +
 		"server.1=0.0.0.0:1:2;10.0.0.1:2181\n" +
-		"server.3=c:1:2:observer;c:2181\n" +
+		"server.3=c:1:2:observer;2181\n" +
 		"weight.1=1\n" +
 		"server.4=d:1:2:participant;d:2181\n")
 	const edited = "server.1=0.0.0.0:1:2;10.0.0.1:2181\nserver.5=e:1:2:participant;2181\n"

@@ -36,8 +36,7 @@ type EnsembleServer struct {
 	ClientHost   string // empty: all addresses
 	ClientPort   uint16 // 0: not given
 
-	// Only ZooKeeper's servers have these.
-	Others     []EnsembleAddress // further addresses at which the other servers reach it (multiAddress.enabled)
+	Others     []EnsembleAddress // further addresses at which ZooKeeper's servers reach it (multiAddress.enabled)
 	SecureHost string            // for clients with TLS, since ZooKeeper 3.10; empty: all addresses
 	SecurePort uint16            // 0: not given
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -47,7 +48,7 @@ func (a Asker) Member(ctx context.Context, contact *Self, number uint32, given .
 		}
 		return reply
 	}
-	advertised := contact.advertised(number)
+	advertised := contact.advertised(number, a.TLS)
 	if reply := ask(advertised); reply != nil {
 		return reply
 	}
@@ -76,15 +77,18 @@ func (a Asker) Members(ctx context.Context, contact *Self, members []wire.Ensemb
 	return slices.DeleteFunc(replies, func(s *Self) bool { return s == nil })
 }
 
+// addressOf returns where this Asker finds a member, or "" if the member's line has no port for clients.
+func (a Asker) addressOf(m *wire.EnsembleServer) string { return memberlist.Address(m, a.TLS) }
+
 // advertised returns a member's address for clients, or "" if none is worth trying.
-func (s *Self) advertised(number uint32) string {
+func (s *Self) advertised(number uint32, tls bool) string {
 	members := s.Ensemble()
 	for _, m := range members {
 		// Skip a lone server's line with localhost. Every container has that line by default, so SameCluster could not
 		// tell a server on copied data from the original.
 		isDefault := len(members) == 1 && m.Host == "localhost" && m.Number == s.Number
 		if m.Number == number && !isDefault {
-			return m.ClientAddress()
+			return memberlist.Address(&m, tls)
 		}
 	}
 	return ""

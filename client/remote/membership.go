@@ -12,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/network/loopback"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -70,6 +71,7 @@ func (ms *Membership) Add(ctx context.Context, addresses []string, asObservers b
 		if self.Member && self.Voter != asObservers && !observes {
 			return "", fmt.Errorf("server %d at %s is already a member", ms.shown(self.Number), address)
 		}
+		line = withListedPorts(line, self)
 		line.Observer = asObservers
 		joining = append(joining, line.Line())
 		last = self
@@ -174,7 +176,9 @@ func (ms *Membership) Remove(ctx context.Context, names []string) (string, error
 	numbers := make([]string, len(names))
 	for i, name := range names {
 		index := slices.IndexFunc(known,
-			func(s wire.EnsembleServer) bool { return ms.isNamed(s.Number, name) || s.ClientAddress() == name })
+			func(s wire.EnsembleServer) bool {
+				return ms.isNamed(s.Number, name) || s.ClientAddress() == name || s.SecurePort != 0 && memberlist.SecureAddress(&s) == name
+			})
 		if index < 0 {
 			return "", fmt.Errorf("%s is not a member; 'zabkeeper node list' shows them", name)
 		}
@@ -258,6 +262,24 @@ func memberLine(self *Self) (wire.EnsembleServer, error) {
 	if line.ClientHost == line.Host {
 		line.ClientHost = host
 	}
+	if line.SecureHost == line.Host {
+		line.SecureHost = host
+	}
 	line.Host = host
 	return line, nil
+}
+
+// withListedPorts returns a server's own line with the ports for clients that the members have for it, if one of them is a secure
+// port. A reconfig may have changed them since the server started, and a change of its role must not undo that.
+func withListedPorts(own wire.EnsembleServer, self *Self) wire.EnsembleServer {
+	for _, m := range self.Ensemble() {
+		if m.Number != own.Number || m.SecurePort == 0 || !memberlist.SameHost(m.Host, own.Host) {
+			continue
+		}
+		if !memberlist.IsTLSOnly(&own) { // otherwise the status may have added the port of the setting clientPort
+			own.ClientHost, own.ClientPort = m.ClientHost, m.ClientPort
+		}
+		return memberlist.WithSecurePort(own, &m)
+	}
+	return own
 }

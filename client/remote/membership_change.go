@@ -20,7 +20,7 @@ const reachTimeout = time.Second
 func (ms *Membership) reachable(ctx context.Context, contact *Self, members []wire.EnsembleServer) (addresses []string) {
 	var advertised []string
 	for _, m := range members {
-		advertised = append(advertised, m.ClientAddress())
+		advertised = append(advertised, ms.Asker.addressOf(&m))
 	}
 	resolver.Await(ctx, advertised...) // slow DNS must not use up the timeout
 	ctx, cancel := context.WithTimeout(ctx, min(reachTimeout, ms.Timeout/4))

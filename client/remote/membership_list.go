@@ -56,7 +56,7 @@ func (ms *Membership) List(ctx context.Context) ([]MemberRow, error) {
 	var rows []MemberRow
 	leader := &self.ServerStatus
 	for _, s := range asked {
-		r := MemberRow{Number: s.Number, Clients: s.Member.ClientAddress(), Member: "voter", Role: string(diagnosis.Down)}
+		r := MemberRow{Number: s.Number, Clients: ms.Asker.addressOf(s.Member), Member: "voter", Role: string(diagnosis.Down)}
 		if s.Member.Observer {
 			r.Member = "observer"
 		}
@@ -87,7 +87,7 @@ func (ms *Membership) List(ctx context.Context) ([]MemberRow, error) {
 			r.Role = "waits to be added"
 		}
 		if at, err := wire.ParseEnsembleServer(follower.Row); err == nil {
-			r.Clients = at.ClientAddress()
+			r.Clients = ms.Asker.addressOf(&at)
 		}
 		rows = append(rows, r)
 	}

@@ -58,7 +58,7 @@ func (ms *Membership) memberFor(ctx context.Context, self, named *Self) *Self {
 		return named
 	}
 	for _, other := range self.Ensemble() {
-		if member, err := ms.Asker.Self(ctx, other.ClientAddress()); err == nil && member.Member && member.Cluster == self.Cluster {
+		if member, err := ms.Asker.Self(ctx, ms.Asker.addressOf(&other)); err == nil && member.Member && member.Cluster == self.Cluster {
 			return member
 		}
 	}

@@ -36,7 +36,7 @@ func (ms *Membership) successorAddress(ctx context.Context, running *Self, name 
 	if i < 0 {
 		return "", fmt.Errorf("no member has the number %s; see 'zabkeeper node list'", name)
 	}
-	address := members[i].ClientAddress()
+	address := ms.Asker.addressOf(&members[i])
 	if self, err := ms.Asker.Self(ctx, address); err != nil || self.Number != members[i].Number {
 		return "", fmt.Errorf("server %s does not answer at its present address, %s; start it there, "+
 			"or name the new server by its own client address, as HOST:PORT", name, address)
@@ -113,11 +113,14 @@ func (ms *Membership) addressLeadsTo(ctx context.Context, member, line *wire.Ens
 	if member.ElectionPort != line.ElectionPort || member.QuorumPort != line.QuorumPort || member.ClientPort != line.ClientPort {
 		return false
 	}
+	if line.SecurePort != 0 && !memberlist.SameSecurePort(member, line) {
+		return false
+	}
 	if memberlist.SameHost(member.Host, line.Host) {
 		return !memberlist.HasOwnClientHost(member) || memberlist.SameClientAddress(member, line)
 	}
-	byMemberHost := wire.EnsembleServer{Host: member.Host, ClientPort: member.ClientPort}
-	answer, err := ms.Asker.Self(ctx, byMemberHost.ClientAddress())
+	byMemberHost := wire.EnsembleServer{Host: member.Host, ClientPort: member.ClientPort, SecurePort: member.SecurePort}
+	answer, err := ms.Asker.Self(ctx, ms.Asker.addressOf(&byMemberHost))
 	return err == nil && answer.Row == successor.Row && answer.Cluster == successor.Cluster
 }
 

@@ -15,6 +15,7 @@ const AskTime = 3 * time.Second
 // Asker asks servers questions that need no session.
 type Asker struct {
 	Dial    client.Dialer // nil means client.DefaultDialer
+	TLS     bool          // Dial encrypts, so a member is asked at its secure port if its line has one
 	Timeout time.Duration // distant servers get more time; see connect
 }
 

@@ -54,7 +54,7 @@ func (a Asker) isOutside(ctx context.Context, servers []diagnosis.Server) bool {
 		return false
 	}
 	given := selfOf(&servers[i])
-	advertised := given.advertised(given.Number)
+	advertised := given.advertised(given.Number, a.TLS)
 	return advertised != "" && advertised != given.Address && a.Member(ctx, given, given.Number) == given
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -38,10 +39,17 @@ func (s *Self) Ensemble() []wire.EnsembleServer {
 	}
 	own, err := wire.ParseEnsembleServer(s.Row)
 	if len(s.Members) > 0 || !s.Member || err != nil {
-		return s.ServerStatus.Ensemble()
+		members := s.ServerStatus.Ensemble()
+		for i, m := range members {
+			members[i] = memberlist.WithoutFalsePlainPort(m)
+		}
+		return members
 	}
 	if host, _, err := net.SplitHostPort(s.Address); err == nil {
 		own.ClientHost = host
+		if own.SecurePort != 0 {
+			own.SecureHost = host
+		}
 	}
 	return []wire.EnsembleServer{own}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -96,8 +97,8 @@ func (a Asker) addGuests(ctx context.Context, servers []diagnosis.Server) []diag
 	var guests []diagnosis.Server
 	for _, f := range leader.Self.Followers {
 		line, err := wire.ParseEnsembleServer(f.Row)
-		if !f.Member && err == nil && line.ClientPort != 0 { // the follower of a backup has no such port
-			guests = append(guests, diagnosis.Server{Number: f.Number, Address: line.ClientAddress()})
+		if !f.Member && err == nil && a.addressOf(&line) != "" { // the follower of a backup has no such port
+			guests = append(guests, diagnosis.Server{Number: f.Number, Address: a.addressOf(&line)})
 		}
 	}
 	leader.Guests = slices.DeleteFunc(a.askAll(ctx, guests), func(s diagnosis.Server) bool {
@@ -170,21 +171,22 @@ func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagn
 		return s.Unreached != "" || s.Advertised && given[s.Number]
 	})
 	contact := contactOf(asked)
-	members := contact.Ensemble()
+	lines := contact.Ensemble()
+	members := memberlist.AllDialled(lines, a.TLS)
 	var others []diagnosis.Server
 	for i := range members {
-		m := &members[i]
+		m, line := &members[i], &lines[i]
 		s := findMember(ctx, asked, m, members)
 		switch {
 		case s != nil:
 			s.Number = m.Number // a server that is down cannot tell its number, so take it from the members
 			s.Address = cmp.Or(s.Address, m.ClientAddress())
-			s.Member = m
+			s.Member = line
 		case m.ClientPort == 0 || m.OnlyLocal(members):
 			others = append(others,
-				diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: m, Role: diagnosis.Unknown, OutOfReach: true})
+				diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: line, Role: diagnosis.Unknown, OutOfReach: true})
 		default:
-			others = append(others, diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: m, Advertised: true})
+			others = append(others, diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: line, Advertised: true})
 		}
 	}
 	all := slices.Concat(asked, a.askAll(ctx, others))

@@ -147,11 +147,19 @@ func (e *Engine) completeAddress(m *zab.Member) string {
 	return e.members.roster.view.Load().Complete(m, e.replica.Core().Configuration())
 }
 
-// Line returns a member's line, with its port for clients.
+// Line returns a member's line, with all known ports for clients.
 func (e *Engine) Line(m *zab.Member) string {
-	completed := *m
-	completed.Address = e.completeAddress(m)
-	return completed.Line()
+	return e.members.roster.view.Load().Reachable(m, e.replica.Core().Configuration())
+}
+
+// OwnLine returns the line with which this server becomes a member. If its node table gives it only a secure port, so
+// does the line, whatever the setting clientPort says.
+func (e *Engine) OwnLine() string {
+	own := e.opt.Self
+	if slices.ContainsFunc(e.opt.Members, func(m Member) bool { return m.ID == own.ID && memberlist.IsTLSOnly(&m.At) }) {
+		own.At.ClientHost, own.At.ClientPort = "", 0
+	}
+	return own.Line()
 }
 
 // GuestRow returns the configuration line of a guest, which is a server that is connected without being a member; ""

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -142,7 +143,7 @@ func reconfigCode(err error) wire.ErrorCode {
 
 // nextMembers returns the members that a reconfig asks for: either a complete list, or the current one
 // without the leaving servers and with the joining ones. A joining server replaces a member with the same
-// number. Servers keep their weights and groups.
+// number. Servers keep their weights, groups and secure ports.
 func nextMembers(current []zab.Member, req *wire.ReconfigRequest) ([]zab.Member, bool) {
 	complete := len(req.NewMembers) > 0
 	if complete && len(req.Joining)+len(req.Leaving) > 0 {
@@ -161,6 +162,7 @@ func nextMembers(current []zab.Member, req *wire.ReconfigRequest) ([]zab.Member,
 		m := &joining[i]
 		if present := memberIn(current, m.ID); present != nil {
 			m.Vote = present.Vote
+			m.Address = keepSecurePort(m, present)
 		} else if grouped && m.Voter {
 			return nil, false // its group is unknown
 		}
@@ -174,6 +176,20 @@ func nextMembers(current []zab.Member, req *wire.ReconfigRequest) ([]zab.Member,
 	next := slices.Concat(staying, joining)
 	slices.SortFunc(next, func(a, b zab.Member) int { return cmp.Compare(a.ID, b.ID) })
 	return next, distinctAddresses(staying, joining, complete)
+}
+
+// keepSecurePort returns the addresses in a member's new line, with the present secure port if that line has none. A
+// program that does not know secure ports would otherwise close the port, or turn it into a plain one.
+func keepSecurePort(next, present *zab.Member) string {
+	line, _ := addressing.Stored(next) // parseMembers has checked it
+	kept, hasAddresses := addressing.Stored(present)
+	if !hasAddresses || kept.SecurePort == 0 || line.SecurePort != 0 || !memberlist.SameHost(line.Host, kept.Host) {
+		return next.Address
+	}
+	if line.ClientPort == 0 {
+		line.ClientHost, line.ClientPort = kept.ClientHost, kept.ClientPort
+	}
+	return new(memberlist.WithSecurePort(line, &kept)).String()
 }
 
 func memberIn(members []zab.Member, id zxid.ServerID) *zab.Member {
@@ -210,7 +226,7 @@ func parseMembers(text string) (members []zab.Member, ok bool) {
 		if err != nil {
 			return nil, false
 		}
-		if s.Number == 0 || len(s.Others) > 0 || s.SecurePort != 0 {
+		if s.Number == 0 || len(s.Others) > 0 {
 			return nil, false // only ZooKeeper's servers can have these
 		}
 		id := zxid.ServerID(s.Number)
@@ -232,9 +248,9 @@ func distinctAddresses(present, joining []zab.Member, complete bool) bool {
 			continue // from a node table without addresses
 		}
 		if complete {
-			s.ClientPort = 0
+			s.ClientPort, s.SecurePort = 0, 0
 		}
-		for _, a := range []string{s.QuorumAddress(), s.ElectionAddress(), s.ClientAddress()} {
+		for _, a := range []string{s.QuorumAddress(), s.ElectionAddress(), s.ClientAddress(), memberlist.SecureAddress(&s)} {
 			if a != "" && used[a] && i >= len(present) {
 				return false
 			}

@@ -53,3 +53,22 @@ func TestSharedAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestReconfigKeepsSecurePorts(t *testing.T) {
+	for _, test := range []struct{ present, joining, want string }{
+		{";2181", "a:1:2;2181;2281", "a:1:2:participant;2181;2281"},
+		{";2181;2281", "a:1:2;;2281", "a:1:2:participant;;2281"},
+		{";2181;2281", "a:1:2;2181;b:2282", "a:1:2:participant;2181;b:2282"},
+		{";2181;2281", "a:1:2:observer", "a:1:2:observer;2181;2281"},
+		{";2181;2281", "a:1:2;2191", "a:1:2:participant;2191;2281"},
+		{";;a:2281", "a:1:2:observer;2281", "a:1:2:observer;;a:2281"},
+		{";;a:2281", "b:1:2;2181", "b:1:2:participant;2181"},
+		{";2181", "a:1:2;2281;2281", ""},
+	} {
+		current := []zab.Member{{ID: 1, Voter: true, Address: "a:1:2:participant" + test.present}}
+		next, ok := nextMembers(current, &wire.ReconfigRequest{Joining: []byte("server.1=" + test.joining)})
+		if ok != (test.want != "") || ok && next[0].Address != test.want {
+			t.Errorf("%+v: got %+v, %v", test, next, ok)
+		}
+	}
+}

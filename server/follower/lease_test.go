@@ -19,7 +19,7 @@ func TestLease(t *testing.T) {
 	invitations := func() int {
 		names, err := session.Children(t.Context(), "/zookeeper/config")
 		require.NoError(t, err)
-		return len(names) - 1 // without the list of epochs
+		return len(names)
 	}
 	granted := startLease(t.Context(), c)
 	if n := invitations(); granted.token == "" || n != 1 { // and no reserved number

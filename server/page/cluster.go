@@ -35,7 +35,8 @@ func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 		refuse(w, errSilent)
 		return
 	}
-	all := remote.Asker{Dial: p.opt.Others, Timeout: remote.AskTime}.WithOthers(r.Context(), []diagnosis.Server{own})
+	others := remote.Asker{Dial: p.opt.Others, TLS: p.opt.Others != nil, Timeout: remote.AskTime}
+	all := others.WithOthers(r.Context(), []diagnosis.Server{own})
 	slices.SortStableFunc(all, func(a, b diagnosis.Server) int { return cmp.Compare(a.Number, b.Number) })
 	var servers []server
 	for i := range all {

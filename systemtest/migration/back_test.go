@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/systemtest/compatibility"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -122,7 +123,7 @@ func TestIdleZooKeeperGetsNewTransactions(t *testing.T) {
 			zk := startIn(t, compatibility.StartZooKeeper, t.TempDir(), processes.FreePorts(t, 1)[0], compatibility.Configuration{Lines: lines})
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			require.NoError(t, migration.FlushCaches(ctx, []string{zk.Address}))
+			require.NoError(t, migration.FlushCaches(ctx, client.DefaultDialer, []string{zk.Address}))
 			zxid, err := strconv.ParseUint(processes.Status(zk.Address, "Zxid"), 0, 64)
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, zxid, uint64(500))

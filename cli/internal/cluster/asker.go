@@ -9,7 +9,9 @@ import (
 
 // Asker returns a remote.Asker for the cluster's servers. It sends queries that need no session, such as four-letter
 // words.
-func (c *Cluster) Asker() remote.Asker { return remote.Asker{Dial: c.Dialer, Timeout: remote.AskTime} }
+func (c *Cluster) Asker() remote.Asker {
+	return remote.Asker{Dial: c.Dialer, TLS: c.Dialer != nil, Timeout: remote.AskTime}
+}
 
 // Failed is console.Failed, but gives the exit status for no servers if package remote has found none.
 func Failed(err error) error {

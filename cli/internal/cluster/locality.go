@@ -12,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/network/loopback"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
@@ -96,8 +97,10 @@ func memberAddresses(contact *remote.Self) (addresses []string) {
 			continue
 		}
 		addresses = append(addresses, net.JoinHostPort(m.Host, port))
-		if address := m.ClientAddress(); address != "" {
-			addresses = append(addresses, address)
+		for _, address := range []string{m.ClientAddress(), memberlist.SecureAddress(&m)} {
+			if address != "" {
+				addresses = append(addresses, address)
+			}
 		}
 	}
 	return addresses

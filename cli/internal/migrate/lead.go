@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
 	"github.com/zabkeeper/zabkeeper/server/follower"
@@ -48,6 +50,9 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			source, err := cluster.WholeCluster(env, args[1:])
 			if err != nil {
 				return err
+			}
+			if err := checkSecurePorts(ensemble, source); err != nil {
+				return console.Exit(console.StatusUsage, err)
 			}
 			follow.Cluster, follow.Encrypted = source, env.Cluster.Encrypted()
 			if zooCfg != "" {
@@ -104,13 +109,24 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 	return c
 }
 
+// checkSecurePorts returns an error if this command could not connect to a ZooKeeper server after the switch.
+func checkSecurePorts(ensemble []wire.EnsembleServer, source *cluster.Cluster) error {
+	for _, s := range ensemble {
+		if memberlist.IsTLSOnly(&s) && source.Dialer == nil {
+			return fmt.Errorf("server.%d has only a secure port, and this command must connect to it after the switch; "+
+				"set ZABKEEPER_CA and ZABKEEPER_CERT to files that both the cluster and ZooKeeper accept, or give its line a plain port", s.Number)
+		}
+	}
+	return nil
+}
+
 // handOver lets the ZooKeeper servers that follow the given leader take over from the cluster, and waits until they
 // serve clients safely. It adds their addresses to the list 'forward'; see migration.Copier.
 func handOver(ctx context.Context, env *cluster.Environment, from *cluster.Cluster, leader *learner.Leader, forward []string) error {
 	copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(from))
 	defer copier.Close()
 	copier.Forward = forward
-	move := migration.HandOver{From: copier, To: leader, Log: env.SayTime}
+	move := migration.HandOver{From: copier, To: leader, DialTLS: from.Dialer, Log: env.SayTime}
 	err := move.Run(ctx)
 	if err == nil {
 		err = move.AwaitEnsemble(context.WithoutCancel(ctx))
@@ -123,11 +139,14 @@ func handOver(ctx context.Context, env *cluster.Environment, from *cluster.Clust
 func observerLines(at string, ensemble []wire.EnsembleServer) string {
 	var b strings.Builder
 	b.WriteString("# Put these lines into each zoo.cfg, and remove its server lines, dynamicConfigFile, clientPort\n" +
-		"# and clientPortAddress:\n" +
-		"standaloneEnabled=false\nreconfigEnabled=true\n")
+		"# and clientPortAddress:\n")
+	if slices.ContainsFunc(ensemble, func(s wire.EnsembleServer) bool { return s.SecurePort != 0 }) {
+		b.WriteString("# Also remove secureClientPort and secureClientPortAddress.\n")
+	}
+	b.WriteString("standaloneEnabled=false\nreconfigEnabled=true\n")
 	fmt.Fprintf(&b, "server.0=%s:participant\n", at)
 	for _, s := range ensemble {
-		s.Observer, s.ClientHost = true, "127.0.0.1"
+		s.Observer, s.ClientHost, s.SecureHost = true, "127.0.0.1", "127.0.0.1"
 		b.WriteString(s.Line() + "\n")
 	}
 	return b.String()

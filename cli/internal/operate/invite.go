@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/network/loopback"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
@@ -80,7 +81,7 @@ func joinAddresses(ctx context.Context, c *cluster.Cluster) (addresses []string)
 // loopback address too, it returns the address at which the server has replied.
 func addressFromOutside(self *remote.Self) string {
 	for _, member := range self.Ensemble() {
-		address := member.ClientAddress()
+		address := memberlist.Address(&member, false)
 		if member.Number == self.Number && address != "" && !isLoopback(address) {
 			return address
 		}

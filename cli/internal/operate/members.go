@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -166,7 +167,7 @@ func (f *memberFlags) printMembers(env *cluster.Environment, text string) error 
 	var members []remote.MemberRow
 	for _, s := range servers {
 		lines = append(lines, serverzero.Reword(s.Line(), f.members.HasZero))
-		member := remote.MemberRow{Number: s.Number, Clients: s.ClientAddress(), Member: "observer"}
+		member := remote.MemberRow{Number: s.Number, Clients: memberlist.Address(&s, false), Member: "observer"}
 		if !s.Observer {
 			voters++
 			member.Member = "voter"

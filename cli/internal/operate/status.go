@@ -140,7 +140,7 @@ type statusSource struct {
 }
 
 func (s *statusSource) asker() remote.Asker {
-	return remote.Asker{Dial: s.cluster.Dialer, Timeout: s.timeout}
+	return remote.Asker{Dial: s.cluster.Dialer, TLS: s.cluster.Dialer != nil, Timeout: s.timeout}
 }
 
 // servers queries the named servers. If mayBePlain is set and they answer only without TLS, it drops the certificates

@@ -42,7 +42,7 @@ func isServerName(name string) bool {
 }
 
 func newStopCheck(env *cluster.Environment, c *cluster.Cluster, timeout time.Duration) *remote.StopCheck {
-	check := &remote.StopCheck{Asker: remote.Asker{Dial: c.Dialer, Timeout: timeout}, Progress: env.Stderr}
+	check := &remote.StopCheck{Asker: remote.Asker{Dial: c.Dialer, TLS: c.Dialer != nil, Timeout: timeout}, Progress: env.Stderr}
 	if c.LogsIn() {
 		check.DialWithLogin = func(ctx context.Context, address string) (*client.Client, error) {
 			return c.At([]string{address}).Dial(ctx, client.Options{})

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -101,7 +102,7 @@ func hasDeparted(s *diagnosis.Server, members []wire.EnsembleServer) bool {
 		return false
 	}
 	i := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == s.Number })
-	return i < 0 || !s.Answered() && members[i].ClientAddress() != s.Member.ClientAddress()
+	return i < 0 || !s.Answered() && memberlist.Address(&members[i], false) != memberlist.Address(s.Member, false)
 }
 
 // show prints the changes of one round, or the state that they have led to.

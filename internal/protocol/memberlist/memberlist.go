@@ -8,6 +8,7 @@
 package memberlist
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -48,7 +49,7 @@ func (p *Policy) Show(text string, c Client) string {
 	if p.ZooKeeper != nil {
 		text = p.ZooKeeper.show(text, len(members))
 	}
-	if !p.addressesWork(members, c) || lacksAnAddress(text) {
+	if !p.addressesWork(members, c) || anyMember(text, lacksAddress) {
 		return rewrite(text, removeAddress)
 	}
 	return text
@@ -57,14 +58,16 @@ func (p *Policy) Show(text string, c Client) string {
 // HidesFromAll reports whether even a client on the server's own machine gets no addresses from the stored text.
 func (p *Policy) HidesFromAll(text string) bool {
 	shown := p.Show(text, Client{Address: "127.0.0.1"})
-	return shown == "" || lacksAnAddress(shown)
+	return shown == "" || anyMember(shown, func(m wire.EnsembleServer) bool { return m.ClientPort == 0 })
 }
 
-// lacksAnAddress reports whether a member has no address for clients in a text. Curator would use only the other
-// members, and lose its session when those few stop.
-func lacksAnAddress(text string) bool {
+// lacksAddress reports whether a member has no address for clients. Curator would use only the other members, and lose
+// its session when those few stop.
+func lacksAddress(m wire.EnsembleServer) bool { return m.ClientPort == 0 && m.SecurePort == 0 }
+
+func anyMember(text string, has func(wire.EnsembleServer) bool) bool {
 	members, _ := wire.ParseEnsemble(text) // Show has parsed it
-	return slices.ContainsFunc(members, func(m wire.EnsembleServer) bool { return m.ClientPort == 0 })
+	return slices.ContainsFunc(members, has)
 }
 
 // addressesWork reports whether a client could use the members' addresses in place of the one that it has connected to.
@@ -87,7 +90,7 @@ func (f *Files) show(text string, members int) string {
 	if f.Standalone && members == 1 {
 		return ""
 	}
-	text = rewrite(text, f.restoreAddress)
+	text = rewrite(text, f.restore)
 	if lines, _, found := strings.Cut(text, "version="); found && !f.Reconfig {
 		return lines + "version=0"
 	}
@@ -99,7 +102,7 @@ func (f *Files) show(text string, members int) string {
 // reconfig is enabled.
 func (f *Files) ClientAddress(m wire.EnsembleServer, own bool) string {
 	stored := m.ClientAddress()
-	f.restoreAddress(&m)
+	f.restore(&m)
 	switch {
 	case m.ClientPort != 0:
 		m.Host = m.ClientHost // so that 0.0.0.0 stays as it is
@@ -113,23 +116,46 @@ func (f *Files) ClientAddress(m wire.EnsembleServer, own bool) string {
 // anyHost is how ZooKeeper writes a port for clients that was given without a host.
 const anyHost = "0.0.0.0"
 
+// restore sets a member's addresses for clients to what the operator wrote.
+func (f *Files) restore(m *wire.EnsembleServer) {
+	var written *wire.EnsembleServer
+	if i := slices.IndexFunc(f.Lines, func(l wire.EnsembleServer) bool { return l.Number == m.Number }); i >= 0 {
+		written = &f.Lines[i]
+	}
+	// The members get a secure port from the files only once its server has announced it.
+	if m.SecurePort == 0 && written != nil && written.SecurePort != 0 {
+		*m = WithSecurePort(*m, written)
+		if IsTLSOnly(written) {
+			m.ClientHost, m.ClientPort = "", 0
+		}
+	}
+	*m = WithoutFalsePlainPort(*m)
+	f.restoreAddress(m, written)
+	if m.SecurePort == 0 {
+		return
+	}
+	if written != nil && m.SecureHost == m.Host && SameSecurePort(m, written) {
+		m.SecureHost = written.SecureHost
+	}
+	m.SecureHost = cmp.Or(m.SecureHost, anyHost)
+}
+
 // restoreAddress sets a member's client address to what the operator wrote in its server line or in a reconfig. It
-// removes the address if the operator wrote none.
-func (f *Files) restoreAddress(m *wire.EnsembleServer) {
+// removes the address if the operator wrote none. The argument 'written' is the member's line in the files, or nil.
+func (f *Files) restoreAddress(m, written *wire.EnsembleServer) {
 	if m.ClientHost == "" || m.ClientHost == anyHost { // only a reconfig stores a port without a host
 		m.ClientHost = anyHost
 		return
 	}
-	i := slices.IndexFunc(f.Lines, func(l wire.EnsembleServer) bool { return l.Number == m.Number })
-	if i < 0 {
+	if written == nil {
 		hasPort := func(l wire.EnsembleServer) bool { return l.ClientPort != 0 }
-		if !f.Reconfig && !slices.ContainsFunc(f.Lines, hasPort) {
+		if m.SecurePort == 0 && !f.Reconfig && !slices.ContainsFunc(f.Lines, hasPort) {
 			removeAddress(m) // its line would have no client port, like all the others
 		}
 		return
 	}
-	switch written := &f.Lines[i]; {
-	case written.ClientPort == 0:
+	switch {
+	case written.ClientPort == 0 && m.SecurePort == 0:
 		removeAddress(m)
 	case m.ClientHost != m.Host || m.ClientPort != written.ClientPort: // the client address has its own host, or a reconfig changed it
 	case written.ClientHost == "":
@@ -139,9 +165,13 @@ func (f *Files) restoreAddress(m *wire.EnsembleServer) {
 	}
 }
 
+// removeAddress removes a member's plain port. A secure port beside it goes too, or the line would say that the member
+// demands TLS. A secure port alone stays, because Curator does not adopt it.
 func removeAddress(m *wire.EnsembleServer) {
-	m.ClientHost = ""
-	m.ClientPort = 0
+	if m.ClientPort != 0 {
+		m.ClientHost, m.ClientPort = "", 0
+		m.SecureHost, m.SecurePort = "", 0
+	}
 }
 
 // rewrite changes each server line of a text, and keeps the other lines.

@@ -9,6 +9,7 @@ import (
 
 // SameAddresses reports whether two members have the same addresses and role. The arguments are the parts of their lines
 // after "server.N=". A reconfig stores a line as it was typed, whereas a node table's row has its hosts filled in.
+// Like the hash of a node table, the comparison ignores a secure port, unless that is the only port for clients.
 func SameAddresses(a, b string) bool { return a == b || normalText(a) == normalText(b) }
 
 func normalText(addresses string) string {
@@ -16,6 +17,8 @@ func normalText(addresses string) string {
 	if err != nil {
 		return addresses // a standalone server has none
 	}
+	s = Dialled(s, false)
+	s.SecurePort = 0
 	s.ClientHost = clientHost(&s)
 	s.Host = normalHost(s.Host)
 	return s.String()

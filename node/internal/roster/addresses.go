@@ -58,6 +58,8 @@ type addresses struct {
 	// listedWasInForce is set once a configuration has had the same address as the row in the node table. Until then,
 	// that row is only a request to change the address.
 	listedWasInForce bool
+	// listedSecurePortWasInForce says the same of that row's secure port, or its lack of one.
+	listedSecurePortWasInForce bool
 	// moved is an address of its server_port that only the node table of another member has.
 	moved string
 	// edited is its row in the file of this server's node table, if an operator has changed its address there since

@@ -118,6 +118,7 @@ func (r *Roster) SetOptions(o Options) {
 	for _, s := range r.servers {
 		s.listed = nil
 		s.listedWasInForce = false
+		s.listedSecurePortWasInForce = false
 	}
 	for _, m := range o.Table {
 		listed := newRow(m)
@@ -234,6 +235,9 @@ func (r *Roster) noteRowsInForce() {
 		}
 		if tableFollowed || slices.ContainsFunc(s.configured, func(m row) bool { return m.dialable == s.listed.dialable }) {
 			s.listedWasInForce = true
+		}
+		if slices.ContainsFunc(s.configured, func(m row) bool { return memberlist.SameSecurePort(&m.server, &s.listed.server) }) {
+			s.listedSecurePortWasInForce = true
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -125,6 +126,7 @@ func TestMisdirections(t *testing.T) {
 		{"another spelling", other, ";2181", ";h:2181", ";h:2181", nil},
 		{"not announced", other, ";2191", "", "", nil},
 		{"another port", self, ";2191", "", ";2181", []Misdirection{{self, "h:2191", "h:2181"}}},
+		{"another secure port", self, ";;2291", "", ";;2281", []Misdirection{{self, "h:2291", "h:2281"}}},
 		{"a host of its own", self, ";c:2181", ";h:2181", ";h:2181", []Misdirection{{self, "c:2181", "h:2181"}}},
 		{"back to the server's host", other, ";2181", ";c:2181", ";c:2181", []Misdirection{{other, "h:2181", "c:2181"}}},
 		{"behind NAT, seen by others", other, ";h:2181", ";h:2181", ";private:2181", nil},
@@ -142,4 +144,36 @@ func TestMisdirections(t *testing.T) {
 func parsed(line string) wire.EnsembleServer {
 	at, _ := addressing.Announced(line)
 	return at
+}
+
+func TestSecurePortsAreCompleted(t *testing.T) {
+	const servers = "h:1:2:participant"
+	for _, test := range []struct{ name, earlier, stored, listed, announced, want string }{
+		{"TLS only", "", ";;h:2281", ";;h:2281", ";;h:2281", ";;h:2281"},
+		{"a server that announces its secure port as the client port", "", ";;h:2281", ";;h:2281", ";2281", ";;h:2281"},
+		{"a leader has filled that in", "", ";h:2281;h:2281", ";;h:2281", ";2281", ";;h:2281"},
+		{"stored as the client port", "", ";h:2281", ";;h:2281", ";;h:2281", ";;h:2281"},
+		{"stored without it", "", ";h:2181", ";h:2181;h:2281", ";h:2181;h:2281", ";h:2181;h:2281"},
+		{"stored with clientPort", "", ";h:2181", ";;h:2281", ";2181;h:2281", ";;h:2281"},
+		{"no line has it", "", "", "", ";2281", ";h:2281"},
+		{"edited", "", ";h:2181;h:2281", ";h:2181;h:2282", ";h:2181;h:2282", ";h:2181;h:2282"},
+		{"edited only here", "", ";h:2181;h:2281", ";h:2181;h:2282", ";h:2181;h:2281", ";h:2181;h:2281"},
+		{"removed by an edit", "", ";h:2181;h:2281", ";h:2181", ";h:2181", ";h:2181"},
+		{"moved by a reconfig", ";h:2181;h:2281", ";2181;2282", ";h:2181;h:2281", ";h:2181;h:2281", ";2181;2282"},
+		{"added by a reconfig", ";h:2181", ";2181;2281", ";h:2181", ";h:2181", ";2181;2281"},
+		{"the plain port closed by a reconfig", ";h:2181;h:2281", ";;2281", ";;h:2281", ";h:2181;h:2281", ";;2281"},
+	} {
+		r := New(Options{Self: 1, TableHash: 5, Table: []zab.Member{{ID: 2, Voter: true, Address: servers + test.listed}}})
+		var cfg *zab.Configuration
+		for _, clients := range []string{cmp.Or(test.earlier, test.stored), test.stored} {
+			cfg = &zab.Configuration{Members: []zab.Member{{ID: 2, Voter: true, Address: servers + clients}}}
+			r.Configure(cfg, []*zab.Configuration{cfg}, allConnected)
+		}
+		r.Announce(2, parsed("server.2="+servers+test.announced))
+		completed := cfg.Members[0]
+		completed.Address = r.View().Complete(&completed, cfg)
+		require.Equal(t, servers+test.want, completed.Address, test.name)
+		require.Equal(t, completed.Address, r.View().Complete(&completed, cfg), "again: "+test.name)
+		require.NotZero(t, parsed(r.View().Reachable(&completed, cfg)).ClientPort, "for commands: "+test.name)
+	}
 }

@@ -49,26 +49,73 @@ func (v *View) AtAddress(m *zab.Member, inc zab.Incarnation) bool {
 	return v.find(m.ID).atAddress(m, inc)
 }
 
-// Complete returns a member's address with its client port filled in. A zoo.cfg may give that port only in clientPort,
-// so that only the server itself knows it. Until the server has connected, Complete uses its port in the committed
-// configuration, which may be nil.
+// Complete returns a member's address with its ports for clients filled in. A zoo.cfg may give the client port only in
+// clientPort, so that only the server itself knows it. Until the server has connected, Complete uses its port in the
+// committed configuration, which may be nil.
 func (v *View) Complete(m *zab.Member, committed *zab.Configuration) string {
 	addresses := v.find(m.ID)
 	given := addresses.lineOf(m)
-	if !given.valid || given.server.ClientPort != 0 {
+	if !given.valid {
 		return m.Address
 	}
-	source := addresses.announced.server
-	if source.ClientPort == 0 && committed != nil {
-		if earlier := committed.Member(m.ID); earlier != nil {
-			source = addresses.lineOf(earlier).server
+	line := addresses.withSecurePort(given.server)
+	if line.ClientPort == 0 && line.SecurePort == 0 {
+		source := addresses.announced.server
+		if source.ClientPort == 0 && committed != nil {
+			if earlier := committed.Member(m.ID); earlier != nil {
+				source = addresses.lineOf(earlier).server
+			}
+		}
+		if source.ClientPort != 0 {
+			line = withClientAddress(line, &source)
 		}
 	}
-	if source.ClientPort == 0 {
+	if line.ClientPort == given.server.ClientPort && memberlist.SameSecurePort(&line, &given.server) {
 		return m.Address
 	}
-	completed := withClientAddress(given.server, &source)
-	return completed.String()
+	return line.String()
+}
+
+// withSecurePort returns a member's line with the secure port that the server announces, if the line has none, or if an
+// operator has edited that port in the files. The hash of a node table omits the secure port, so the members would not
+// follow such an edit otherwise.
+func (a *addresses) withSecurePort(line wire.EnsembleServer) wire.EnsembleServer {
+	announced := &a.announced.server
+	isMissing := line.SecurePort == 0 && announced.SecurePort != 0
+	isEdited := a.announced.valid && a.listed != nil && !a.listedSecurePortWasInForce &&
+		memberlist.SameSecurePort(&a.listed.server, announced) && !memberlist.SameSecurePort(&line, announced)
+	// A line for TLS only must not lose its secure port, because the server's only port would then be filled in as a plain one.
+	if !isMissing && (!isEdited || announced.SecurePort == 0 && line.ClientPort == 0) {
+		return memberlist.WithoutFalsePlainPort(line)
+	}
+	line = memberlist.WithSecurePort(line, announced)
+	if isMissing && a.isListedAsTLSOnly() {
+		line.ClientHost, line.ClientPort = "", 0 // it was filled in
+	}
+	return line
+}
+
+func (a *addresses) isListedAsTLSOnly() bool {
+	return a.listed != nil && memberlist.IsTLSOnly(&a.listed.server)
+}
+
+// Reachable returns a member's complete line for commands that look for the server. Commands of every release dial the
+// client port, so a line with only a secure port gets one: the port from the server's setting clientPort, or else the
+// secure one; see memberlist.WithoutFalsePlainPort.
+func (v *View) Reachable(m *zab.Member, committed *zab.Configuration) string {
+	addresses := v.find(m.ID)
+	completed := *m
+	completed.Address = v.Complete(m, committed)
+	line, announced := addresses.lineOf(&completed).server, &addresses.announced.server
+	if !memberlist.IsTLSOnly(&line) {
+		return completed.Line()
+	}
+	if addresses.isListedAsTLSOnly() && announced.ClientPort != 0 {
+		line = withClientAddress(line, announced)
+	} else {
+		line.ClientHost, line.ClientPort = line.SecureHost, line.SecurePort
+	}
+	return line.Line()
 }
 
 // withClientAddress returns a member's line with the address for clients from another line of the same server, whose own
@@ -95,8 +142,14 @@ func (v *View) Misdirections(cfg *zab.Configuration, self zxid.ServerID) (found 
 		m := &cfg.Members[i]
 		known := v.find(m.ID)
 		stored, announced := known.lineOf(m).server, &known.announced.server
-		if stored.ClientPort == 0 || announced.ClientPort == 0 || !memberlist.SameHost(stored.Host, announced.Host) {
+		if !memberlist.SameHost(stored.Host, announced.Host) {
 			continue // unknown, or a move of the whole server, which is reported in other ways
+		}
+		if stored.SecurePort != 0 && announced.SecurePort != 0 && stored.SecurePort != announced.SecurePort {
+			found = append(found, Misdirection{m.ID, memberlist.SecureAddress(&stored), memberlist.SecureAddress(announced)})
+		}
+		if stored.ClientPort == 0 || announced.ClientPort == 0 {
+			continue
 		}
 		actual := withClientAddress(stored, announced)
 		if memberlist.SameClientAddress(&stored, &actual) {

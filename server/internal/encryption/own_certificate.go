@@ -65,7 +65,7 @@ type encryptedCluster struct {
 
 // Asker returns an Asker that presents the server's certificate.
 func (c encryptedCluster) Asker() remote.Asker {
-	return remote.Asker{Dial: c.dial, Timeout: remote.AskTime}
+	return remote.Asker{Dial: c.dial, TLS: true, Timeout: remote.AskTime}
 }
 
 // Connect starts a session that presents the server's certificate.

@@ -12,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -201,7 +202,7 @@ func LocalHost(ctx context.Context, server *remote.Self) (string, error) {
 func portsOf(server *remote.Self) []int {
 	for _, s := range server.Ensemble() {
 		if s.Number == server.Number {
-			return []int{int(s.ElectionPort), int(s.QuorumPort), int(s.ClientPort)}
+			return []int{int(s.ElectionPort), int(s.QuorumPort), int(memberlist.Dialled(s, false).ClientPort)}
 		}
 	}
 	return []int{0, 0, 0}

@@ -12,6 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -92,7 +93,7 @@ func (p Place) Table() []byte {
 	t := config.Table{Rows: []config.Row{p.Own}}
 	for _, s := range p.Members {
 		if s.Number != p.Own.ID {
-			t.Rows = append(t.Rows, config.RowOf(&s))
+			t.Rows = append(t.Rows, config.RowOf(new(memberlist.Dialled(s, false)))) // a row has one port for clients
 		}
 	}
 	return []byte(t.Text() + storedTableNote)

@@ -6,10 +6,13 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"strconv"
 	"sync"
 
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -21,17 +24,36 @@ type Ensemble struct {
 	TLS           *tls.Config // has this server's certificate; nil without TLS
 }
 
-// ClientAddresses returns where clients connect to the server with the row r. If the row has no client port, it assumes
-// this server's clientPort, which is usually the same in every server's zoo.cfg. It always assumes this server's
-// secureClientPort.
-func (e Ensemble) ClientAddresses(r *config.Row) (plain, encrypted string) {
-	_, port, _ := net.SplitHostPort(e.ClientAddress)
-	plain = net.JoinHostPort(r.Host, port)
-	if r.ClientPort != 0 {
-		plain = r.Server().ClientAddress()
+// Reachable returns the line of the server with the row r. If that may leave the client port to the server's zoo.cfg, it gets
+// this server's port, which is usually the same in every zoo.cfg.
+func (e Ensemble) Reachable(r *config.Row) wire.EnsembleServer {
+	line := *r.Server()
+	if line.ClientPort != 0 || line.SecurePort != 0 && !e.hasClientPortSetting() {
+		return line
 	}
-	_, port, _ = net.SplitHostPort(e.Config.TLS.Address)
-	return plain, net.JoinHostPort(r.Host, port)
+	_, text, _ := net.SplitHostPort(e.ClientAddress)
+	port, _ := strconv.ParseUint(text, 10, 16) // the settings were checked
+	line.ClientHost, line.ClientPort = r.Host, uint16(port)
+	return line
+}
+
+// hasClientPortSetting reports whether this server has a plain port that is not in its line.
+func (e Ensemble) hasClientPortSetting() bool {
+	own := e.Table.Row(e.Config.ID)
+	return own != nil && own.ClientPort == 0 && !e.Config.TLS.Required
+}
+
+// ClientAddresses returns where clients connect to the server with the row r; see Reachable. Both are the same if it has only
+// a secure port. If its line has none, the result assumes this server's secureClientPort.
+func (e Ensemble) ClientAddresses(r *config.Row) (plain, encrypted string) {
+	line := e.Reachable(r)
+	_, port, _ := net.SplitHostPort(e.Config.TLS.Address)
+	return memberlist.Address(&line, false), cmp.Or(memberlist.SecureAddress(&line), net.JoinHostPort(r.Host, port))
+}
+
+// usesSecurePort reports whether this server's clients with TLS go to another server's secure port, and not to its client port.
+func (e Ensemble) usesSecurePort(r *config.Row) bool {
+	return e.Config.TLS.Address != "" || e.Config.TLS.Required && r.Server().SecurePort != 0
 }
 
 // FindZooKeeper returns the address for clients of another server that runs ZooKeeper, or "".
@@ -65,7 +87,7 @@ func (e Ensemble) upstream(id zxid.ServerID) *upstream {
 	plain, encrypted := e.ClientAddresses(m)
 	to := newUpstream(plain, func(ctx context.Context) eligibility { return e.probeEligibility(ctx, &row, true) })
 	to.id = id
-	if e.Config.TLS.Address != "" {
+	if e.usesSecurePort(m) {
 		to.secureAddress = encrypted
 	}
 	return to
@@ -78,15 +100,19 @@ func (e Ensemble) probeEligibility(ctx context.Context, to *config.Row, leads bo
 	c := e.Config
 	plain, encrypted := e.ClientAddresses(to)
 	ownPlain, _ := e.ClientAddresses(e.Table.Row(c.ID))
-	ownAddress := c.TLS.Address
-	if ownAddress == "" {
-		encrypted, ownAddress = plain, e.ClientAddress
+	ownAddress := cmp.Or(c.TLS.Address, e.ClientAddress)
+	if !e.usesSecurePort(to) {
+		encrypted = plain
+	}
+	tlsOnly := memberlist.IsTLSOnly(new(e.Reachable(to)))
+	if tlsOnly && !c.TLS.Required {
+		result.plain = fmt.Errorf("server %d accepts only clients with TLS", to.ID)
 	}
 	// If both servers have the same client address, as with 127.0.0.1:12181 in each server line, that address is valid
 	// only on each server's own machine.
-	if to.ClientPort != 0 && plain == ownPlain && c.TLS.Address != "" {
+	if to.ClientPort != 0 && plain == ownPlain && e.usesSecurePort(to) {
 		result.plain = fmt.Errorf("server %d accepts clients without TLS only on its own machine", to.ID)
-	} else if err := checkReachable(ctx, plain, e.ClientAddress, leads && !c.TLS.Required); err != nil {
+	} else if err := checkReachable(ctx, plain, e.ClientAddress, leads && !c.TLS.Required && !tlsOnly); err != nil {
 		result.unreachable = fmt.Errorf("server %d does not accept clients at %s: %w", to.ID, plain, err)
 		return eligibility{plain: result.unreachable, encrypted: result.unreachable, unreachable: result.unreachable, retry: true}
 	}

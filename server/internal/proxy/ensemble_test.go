@@ -133,3 +133,17 @@ func TestClientHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestSecurePortsOfOtherServers(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "zoo.cfg")
+	text := "dataDir=" + filepath.Dir(file) + "\nserver.1=a:1:2;2181\nserver.2=b:1:2;2182;2282\nserver.3=c:1:2;;tls.c:2283\nserver.4=d:1:2\n"
+	require.NoError(t, errors.Join(os.WriteFile(file, []byte(text), 0o600), os.WriteFile(filepath.Dir(file)+"/myid", []byte("1"), 0o600)))
+	c, table, _, err := config.Launch{}.LoadZooCfg(file)
+	require.NoError(t, err)
+	c.TLS.Address = ":2281"
+	e := Ensemble{Config: c, Table: table, ClientAddress: c.ClientAddress}
+	for i, want := range [][2]string{{"a:2181", "a:2281"}, {"b:2182", "b:2282"}, {"tls.c:2283", "tls.c:2283"}, {"d:2181", "d:2281"}} {
+		plain, encrypted := e.ClientAddresses(&table.Rows[i])
+		require.Equal(t, want, [2]string{plain, encrypted})
+	}
+}

@@ -51,6 +51,9 @@ type Options struct {
 	// Changed is called after changed files were read, with an error if they cannot be used. It is not called again for
 	// the same error. It may be nil.
 	Changed func(err error)
+
+	// otherTrusted is the other role's Trusted, which decides the dry run of a renewed certificate.
+	otherTrusted string
 }
 
 // Manager holds the certificates in use. It is safe for concurrent use.
@@ -220,7 +223,7 @@ func isPair(c *tls.Certificate) bool {
 // fileVersions returns a text that changes with the files.
 func (o *Options) fileVersions() string {
 	var b strings.Builder
-	for _, path := range []string{o.Certificate, o.Key, o.Trusted} {
+	for _, path := range []string{o.Certificate, o.Key, o.Trusted, o.otherTrusted} {
 		if s, err := os.Stat(path); path != "" && err == nil {
 			fmt.Fprintf(&b, "%d %d,", s.ModTime().UnixNano(), s.Size())
 		}

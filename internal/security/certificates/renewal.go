@@ -39,6 +39,7 @@ func (m *Manager) startDryRun(renewed *tls.Certificate) {
 	m.dryRun = dryRun
 	go func() {
 		defer done()
+		m.reloadOtherRole()
 		err := whyWorse(next, current, m.options.DialledAs())
 		if err != nil && next.Rehearse(context.Background(), "") == nil {
 			until = time.Now().Add(namesEvery)

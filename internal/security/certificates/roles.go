@@ -1,7 +1,13 @@
 package certificates
 
+import (
+	"cmp"
+	"time"
+)
+
 // NewForRoles returns a Manager that accepts connections with the files of one Options, and dials with those of another.
 func NewForRoles(accepting, dialing Options) (*Manager, error) {
+	accepting.otherTrusted, dialing.otherTrusted = dialing.Trusted, accepting.Trusted
 	acceptor, err := New(accepting)
 	if err != nil {
 		return nil, err
@@ -20,4 +26,18 @@ func (m *Manager) Roles() []*Manager {
 		return []*Manager{m}
 	}
 	return []*Manager{m, m.dialer}
+}
+
+// reloadOtherRole makes the other role read its changed files at once, because a dry run depends on them. The caller must not hold mu.
+func (m *Manager) reloadOtherRole() {
+	other := cmp.Or(m.dialer, m.acceptor)
+	if other == nil {
+		return
+	}
+	other.mu.Lock()
+	defer other.mu.Unlock()
+	if other.options.fileVersions() != other.fileVersions {
+		other.lastCheck = time.Time{}
+		other.reload()
+	}
 }

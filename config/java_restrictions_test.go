@@ -148,3 +148,12 @@ func TestEachRoleOfTLSHasItsStores(t *testing.T) {
 	require.Equal(t, []string{"dials", "", "ca", ""}, stores(c.TLS.Dialing()))
 	require.Len(t, c.RoleKeys, 2)
 }
+
+func TestALineThatZooKeeperIgnoresChoosesNoOtherAuthority(t *testing.T) {
+	const lines = "secureClientPort=2281\nssl.trustStore.location=ca\nzookeeper.ssl.server.trustStore.location=other\n"
+	files := map[string]string{"conf/own": "", "conf/ca": "", "conf/other": ""}
+	for prefix, want := range map[string]string{"": "ca", "zookeeper.": "other"} { // with the prefix, ZooKeeper has no TLS
+		c, _ := loadInstallation(t, lines+prefix+"ssl.keyStore.location=own", files)
+		require.Equal(t, want, filepath.Base(c.TLS.Accepting().Trusted), prefix)
+	}
+}

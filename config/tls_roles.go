@@ -21,6 +21,21 @@ func (r *Roles) rolePaths() []*string {
 	return []*string{&r.DialCertificate, &r.DialKey, &r.DialPasswordFile, &r.AcceptTrusted, &r.AcceptTrustedPasswordFile}
 }
 
+// requireStores reports a key or password whose store is not named. The first store would silently serve that role.
+func (r *Roles) requireStores(file, table string, line func(key string) int, p *Problems) {
+	for _, s := range []struct{ key, value, storeKey, store string }{
+		{"dial_key", r.DialKey, "dial_certificate", r.DialCertificate},
+		{"dial_password", r.DialPassword, "dial_certificate", r.DialCertificate},
+		{"dial_password_file", r.DialPasswordFile, "dial_certificate", r.DialCertificate},
+		{"accept_trusted_password", r.AcceptTrustedPassword, "accept_trusted", r.AcceptTrusted},
+		{"accept_trusted_password_file", r.AcceptTrustedPasswordFile, "accept_trusted", r.AcceptTrusted},
+	} {
+		if s.value != "" && s.store == "" {
+			p.add(file, line(table+s.key), table+s.key, "no effect without "+table+s.storeKey, "set that too, or remove this")
+		}
+	}
+}
+
 func (r *Roles) accepting(c Certificates) *Certificates {
 	if r.AcceptTrusted != "" {
 		c.Trusted, c.TrustedPassword, c.TrustedPasswordFile = r.AcceptTrusted, r.AcceptTrustedPassword, r.AcceptTrustedPasswordFile

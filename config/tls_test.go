@@ -143,3 +143,16 @@ func TestSettingsThatWouldAdmitAnyoneAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAKeyOrPasswordOfARoleNeedsItsStore(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "server.toml")
+	for text, want := range map[string]string{
+		"[tls]\ndial_key = 'SECRET'":                       "no effect without tls.dial_certificate",
+		"[server_tls]\naccept_trusted_password = 'SECRET'": "no effect without server_tls.accept_trusted",
+	} {
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		_, err := Load(file)
+		require.ErrorContains(t, err, want)
+		require.NotContains(t, err.Error(), "SECRET")
+	}
+}

@@ -22,6 +22,7 @@ var securitySettings = map[string]string{
 
 	"ssl.clientAuth": "need", "sslQuorum": "true", "portUnification": "false", "ssl.quorum.clientAuth": "need",
 	"ssl.quorum.hostnameVerification": "true", "ssl.quorum.clientHostnameVerification": "true",
+	"ssl.server.trustStore.location": "", "ssl.quorum.server.trustStore.location": "",
 }
 
 // classifySecurity reports whether a setting is one of securitySettings, and whether a value is its safer one.
@@ -103,6 +104,9 @@ func (z *zooCfg) addPrefixed(name string, key *zooKey, p property) {
 // onlyPrefixedTLS reports whether name is a TLS key, and the key store is either unset or set only with the prefix
 // "zookeeper.". ZooKeeper then finds no certificate and offers no TLS, so it has no safer interpretation of the key.
 func (z *zooCfg) onlyPrefixedTLS(name string) bool {
-	store, set := z.values[name[:strings.LastIndexByte(name, '.')+1]+"keyStore.location"]
+	store, set := z.values["ssl.keyStore.location"]
+	if strings.HasPrefix(name, "ssl.quorum.") {
+		store, set = z.values["ssl.quorum.keyStore.location"]
+	}
 	return strings.HasPrefix(name, "ssl.") && (!set || store.prefixed)
 }

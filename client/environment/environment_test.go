@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/environment"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
+	"github.com/zabkeeper/zabkeeper/internal/settings/envvars"
 )
 
 // optionsFor returns the options of an environment that has only these variables, each as NAME=VALUE without ZABKEEPER_.
@@ -112,4 +113,13 @@ func nameSeenBy(t *testing.T, dir string, dial client.Dialer) string {
 	defer nc.Close()
 	name, _ := io.ReadAll(nc)
 	return string(name)
+}
+
+func TestAJobEncryptsLikeItsLockAtTheServersOfAService(t *testing.T) {
+	job := envvars.Job{Servers: []string{"a:2281"}, Chroot: "/app", UsersServers: "dns-srv://zk.example/app", TLS: true}
+	for servers, encrypts := range map[string]bool{job.UsersServers: true, "dns-srv://other.example/app": false} {
+		o, err := optionsFor(t, "SERVERS="+servers, strings.TrimPrefix(job.Variables()[0], "ZABKEEPER_"))
+		require.NoError(t, err)
+		assert.Equal(t, encrypts, o.Dialer != nil, servers)
+	}
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
 // jobVariable holds a Job.
@@ -35,6 +37,13 @@ func (j Job) HasAnyOf(servers []string) bool {
 	return slices.ContainsFunc(servers, func(a string) bool {
 		return slices.ContainsFunc(j.Servers, func(b string) bool { return strings.EqualFold(a, b) })
 	})
+}
+
+// isFoundBy reports whether the servers are the user's dns-srv://NAME, whose records had one of the job's servers.
+func (j Job) isFoundBy(servers []string) bool {
+	hosts, _ := connectstring.Split(connectstring.Normalize(j.UsersServers))
+	_, isService := connectstring.ServiceName(hosts)
+	return isService && !j.Conflicts && slices.Contains(servers, hosts)
 }
 
 // Variables returns the entries that the job's environment needs.
@@ -78,7 +87,7 @@ func currentJob() Job {
 
 // JobAt returns the Job of this process if it has one of these servers, and otherwise the zero value.
 func JobAt(servers []string) Job {
-	if job := currentJob(); job.HasAnyOf(servers) {
+	if job := currentJob(); job.HasAnyOf(servers) || job.isFoundBy(servers) {
 		return job
 	}
 	return Job{}

@@ -20,6 +20,8 @@ type Target struct {
 	// AsClient is set if this user cannot use the server's settings. The dialer then has the certificate
 	// that CLIENT_JVMFLAGS names, or none, instead of the server's own.
 	AsClient bool
+	// ClientDialer has the certificate that CLIENT_JVMFLAGS names, for a port that refuses the server's own. It may be nil.
+	ClientDialer client.Dialer
 }
 
 func (s Startup) target() (t Target, err error) {
@@ -35,6 +37,9 @@ func (s Startup) target() (t Target, err error) {
 func (s *Script) Target() (Target, error) {
 	t, err := s.target()
 	if err == nil {
+		if t.Dialer != nil {
+			t.ClientDialer, _ = s.clientDialer() // the server's own certificate may do
+		}
 		return t, nil
 	}
 	address, onlyTLS := config.ClientAddress(s.zoocfg, resolver.ThisHost()...)
@@ -48,12 +53,18 @@ func (s *Script) Target() (Target, error) {
 	if !onlyTLS {
 		return t, nil
 	}
-	settings, err := s.clientTLS()
-	if err != nil {
+	if t.Dialer, err = s.clientDialer(); err != nil {
 		return Target{}, err
 	}
-	t.Dialer = (&tls.Dialer{Config: settings}).DialContext
 	return t, nil
+}
+
+func (s *Script) clientDialer() (client.Dialer, error) {
+	settings, err := s.clientTLS()
+	if err != nil {
+		return nil, err
+	}
+	return (&tls.Dialer{Config: settings}).DialContext, nil
 }
 
 // clientTLS returns TLS settings, with the client certificate that CLIENT_JVMFLAGS names if it names one. The settings

@@ -138,6 +138,9 @@ func probe(ctx context.Context, target launch.Target, env *cluster.Environment) 
 	case target.AsClient:
 		_, _ = fmt.Fprintln(env.Stderr, "if the server requires a certificate, name one in CLIENT_JVMFLAGS")
 	case strings.Contains(err.Error(), "remote error: tls"):
+		if target.ClientDialer != nil {
+			return probe(ctx, launch.Target{Address: target.Address, Dialer: target.ClientDialer}, env)
+		}
 		_, err = fmt.Fprintln(env.Stdout, "running; it does not accept its own certificate from a client, so it cannot say more")
 	}
 	return err

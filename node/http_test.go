@@ -117,7 +117,7 @@ func TestZooKeepersMetrics(t *testing.T) {
 			continue
 		}
 		for _, q := range quantiles {
-			if !regexp.MustCompile(`\n`+name+`\{.*quantile="`+q+`"`).MatchString(metrics.String()) {
+			if !regexp.MustCompile(`\n` + name + `\{.*quantile="` + q + `"`).MatchString(metrics.String()) {
 				t.Errorf("%s lacks the quantile %s", name, q)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
@@ -103,6 +104,7 @@ type Findings struct {
 // ZooKeeper.
 func Check(ctx context.Context, f server.Flags, o server.CheckOptions, stderr io.Writer) (Findings, error) {
 	var found Findings
+	var unmet config.Problems
 	var err error
 	// Skip this with --staged, because a shell would run the files that are installed on this machine, and not the
 	// staged ones.
@@ -114,6 +116,10 @@ func Check(ctx context.Context, f server.Flags, o server.CheckOptions, stderr io
 		if found.ZooKeeper != nil {
 			checked := Startup{zoocfg: f.ZooCfg, launch: o.Launch}
 			found.Warnings = append(found.Warnings, compareWithRunning(checked, found.ZooKeeper)...)
+			unmet = unmetOptions(checked, found.ZooKeeper)
+			found.Warnings = slices.DeleteFunc(found.Warnings, func(w config.Problem) bool { // they advise copying the option
+				return slices.ContainsFunc(unmet, func(u config.Problem) bool { return u.Value == w.Value })
+			})
 			o.ZooKeeperCharset = found.ZooKeeper.Charset
 		}
 		if p, err := (server.Origin{Launch: o.Launch}).Resolve(f); err == nil { // Check reports the error
@@ -123,6 +129,9 @@ func Check(ctx context.Context, f server.Flags, o server.CheckOptions, stderr io
 	var warnings config.Problems
 	found.Table, found.Summary, warnings, err = server.Check(ctx, f, o)
 	found.Warnings = append(found.Warnings, warnings...)
+	if len(unmet) > 0 {
+		err = slices.Concat(server.ProblemsIn(err), unmet)
+	}
 	mistakes, _ := errors.AsType[config.Problems](err)
 	for _, problems := range []config.Problems{found.Warnings, mistakes} {
 		for i := range problems {

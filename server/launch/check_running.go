@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/server/internal/jvm"
@@ -104,6 +105,28 @@ func lostRestrictions(checked Startup, running *jvm.Process) (warnings config.Pr
 		}
 	}
 	return warnings
+}
+
+// unmetOptions returns the Java options of the running ZooKeeper with which no server may take its place; see config.Config.Unmet.
+// It leaves out those that the checked server has too, because its own check reports them.
+func unmetOptions(checked Startup, running *jvm.Process) (mistakes config.Problems) {
+	theirs := Startup{zoocfg: checked.zoocfg, launch: config.Launch{Variables: running.Options, Sourced: true}}
+	p, err := theirs.resolve()
+	if err != nil { // lostOptions names the options
+		return nil
+	}
+	lost, _ := lostOptions(checked, running)
+	for _, unmet := range p.Config.Unmet {
+		name, _, _ := strings.Cut(unmet.Value, "=") // the value may be a password
+		if slices.ContainsFunc(lost, func(w config.Problem) bool { return w.Value == name }) {
+			mistakes = append(mistakes, config.Problem{
+				Value: name,
+				What:  "the running ZooKeeper has this Java option, and " + unmet.What,
+				Fix:   "if you can do without it, restart ZooKeeper without it, and check again",
+			})
+		}
+	}
+	return mistakes
 }
 
 func userName(id int) string {

@@ -25,3 +25,23 @@ func TestOnlyOptionsWithAnEffectStopAMove(t *testing.T) {
 	require.Contains(t, warnings("-Dzookeeper.datadir.autocreate=false"), stops)
 	require.Empty(t, warnings("-Dzookeeper.forceSync=yes"))
 }
+
+func TestUnmetRestrictionsOfTheRunningZooKeeperAreMistakes(t *testing.T) {
+	dir := t.TempDir()
+	zoocfg := filepath.Join(dir, "zoo.cfg")
+	const withTLS = "secureClientPort=2281\nssl.keyStore.location=zoo.cfg\n"
+	for _, test := range []struct {
+		lines, option string
+		mistakes      int
+	}{
+		{withTLS, "-Dzookeeper.ssl.pinned=SECRET", 1},
+		{withTLS, "-Dcom.sun.net.ssl.checkRevocation=true", 1},
+		{withTLS, "-Dzookeeper.enforceQuota=true", 0},
+		{"", "-Dzookeeper.ssl.pinned=SECRET", 0},
+	} {
+		require.NoError(t, os.WriteFile(zoocfg, []byte("clientPort=2181\ndataDir="+filepath.ToSlash(dir)+"\n"+test.lines), 0o600))
+		mistakes := unmetOptions(Startup{zoocfg: zoocfg}, &jvm.Process{Options: map[string]string{"SERVER_JVMFLAGS": test.option}})
+		require.Len(t, mistakes, test.mistakes, test)
+		require.NotContains(t, mistakes.Error(), "SECRET")
+	}
+}

@@ -60,7 +60,7 @@ var remainingDifferences = []acceptedDifference{
 	{`stand-in: (stat|/commands/(connections|stats))$`, `^( /|connections).*\n`,
 		"It has no sessions to list."},
 	{`stand-in: (mntr|/commands/monitor)`, `^\w*(approximate_data_size|ephemerals_count|watch_count|(global|local)_sessions|per_namespace|` +
-		`sync_time|quorum_ack_latency|quorum_size|proposal_count|_received_count)\s.*\n`,
+		`sync_time|quorum_ack_latency|quorum_size|proposal_count|_received_count|ttl_node_\w+)\s.*\n`,
 		"It leaves out what it does not know, because a zero could raise an alert."},
 	{`stand-in: conf`, `^data\w+Size=.*\n|\nversion=0\z`,
 		"It has no files of its own yet, and no version of the configuration."},
@@ -74,7 +74,8 @@ var remainingDifferences = []acceptedDifference{
 		"zabkeeper also says this if the file names a process that has ended."},
 	{`zkServer.sh version`, `^out: .*\n`,
 		"zabkeeper says what it is. The known scripts that read this line check that they have installed one exact version."},
-	{`zkCli`, `^(out: (Connecting to .*|WATCHER::|WatchedEvent state:\w+ type:None .*|Welcome to .*|JLine .*|)|err: SLF4J.*)\n`,
+	{`zkCli`, `^(out: (Connecting to .*|WATCHER::|WatchedEvent state:\w+ type:None .*|Welcome to .*|JLine .*|` +
+		`.* Exiting JVM .*|)|err: SLF4J.*)\n`,
 		"ZooKeeper mixes these lines and its log into the results, at varying places, so scripts must already skip them."},
 	{`zkCli.sh "(get|nonesuch\\n)"`, `^err: .*\n`,
 		"Each shell explains its own usage."},

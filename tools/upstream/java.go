@@ -97,7 +97,8 @@ func (s *javaTests) command(server, group, test, dir string) command {
 		classPath = s.classes + ":" + classPath
 	}
 	if test != "" {
-		method, _, _ := strings.Cut(test, "[") // cuts off the index of a parameterized test
+		method, _, _ := strings.Cut(test, "[")                          // cuts off the index of a parameterized test
+		method = strings.Replace(method, "(File)", "(java.io.File)", 1) // reports leave out the package
 		selected = []string{"-m", group + "#" + method}
 	}
 	args := []string{"java", "-cp", classPath, "-Dzabkeeper=" + s.w.program, "-Djava.io.tmpdir=" + filepath.Join(dir, "tmp"),

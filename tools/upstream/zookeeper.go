@@ -15,6 +15,8 @@ func zooKeeperClient() *javaTests {
 			{"org.xerial.snappy", "snappy-java"},
 			{"io.dropwizard.metrics", "metrics-core"},
 			{"commons-cli", "commons-cli"},
+			{"io.netty", "netty-handler"},
+			{"io.netty", "netty-transport-native-epoll"},
 			{"org.apache.commons", "commons-collections4"},
 			{"org.hamcrest", "hamcrest-library"},
 			{"org.mockito", "mockito-core"},

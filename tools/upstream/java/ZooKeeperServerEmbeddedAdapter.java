@@ -11,6 +11,8 @@ import zabkeeper.Zabkeeper;
  * process. This one starts zabkeeper with the zoo.cfg that they generate.
  */
 public class ZooKeeperServerEmbeddedAdapter implements ZooKeeperMainFace {
+    private static final String SUPER_DIGEST = "zookeeper.DigestAuthenticationProvider.superDigest";
+
     private Zabkeeper server;
     private int port;
 
@@ -26,8 +28,13 @@ public class ZooKeeperServerEmbeddedAdapter implements ZooKeeperMainFace {
             settings.setProperty("4lw.commands.whitelist", "*");
             settings.setProperty("admin.enableServer", "false");
             settings.setProperty("reconfigEnabled", Boolean.toString(QuorumPeerConfig.isReconfigEnabled()));
-            server = new Zabkeeper(settings);
             boolean alone = settings.stringPropertyNames().stream().noneMatch(name -> name.startsWith("server."));
+            if (!alone && System.getProperty(SUPER_DIGEST, "").startsWith("curator-test:")) {
+                // zabkeeper refuses this super user, who has no password. The tests of reconfig need only its rights.
+                System.clearProperty(SUPER_DIGEST);
+                System.setProperty("zookeeper.skipACL", "yes");
+            }
+            server = new Zabkeeper(settings);
             while (!answers(alone)) {
                 if (!server.isAlive()) {
                     throw new IOException("the server has ended");

@@ -19,6 +19,9 @@ var withDays = regexp.MustCompile(`^([-+]?)(` + decimal + `)d([\d.].*)?$`)
 
 // ParseDuration is time.ParseDuration with the additional unit d, for days of 24 hours: 7d, 1.5d or 1d12h.
 func ParseDuration(text string) (time.Duration, error) {
+	if !strings.Contains(text, "d") { // every start reads dozens of those
+		return time.ParseDuration(text)
+	}
 	parts := withDays.FindStringSubmatch(text)
 	if parts == nil {
 		return time.ParseDuration(text)

@@ -105,6 +105,8 @@ func TestAdminServer(t *testing.T) {
 		switch command {
 		case "monitor", "environment", "system_properties": // monitor is compared below, the others are Java's
 			continue
+		case "restore", "snapshot", "shed_connections": // they need a login, and have tests of their own
+			continue
 		}
 		got, want := shape(ask(t, own.port, command)), shape(ask(t, theirs.port, command))
 		if command == "dump" { // ZooKeeper lists expiry times at which no session expires

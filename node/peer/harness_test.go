@@ -158,7 +158,8 @@ func cluster(t testing.TB, n int) []*server {
 	for i := range all {
 		s, l := listenLoopback(t), listenLoopback(t)
 		id := zxid.ServerID(i + 1)
-		peers = append(peers, addressing.Contact{ID: id, Places: []addressing.Place{{s.Addr().String(), l.Addr().String()}}})
+		place := addressing.Place{ServerAddress: s.Addr().String(), LeaderAddress: l.Addr().String()}
+		peers = append(peers, addressing.Contact{ID: id, Places: []addressing.Place{place}})
 		h := newInbox()
 		all[i] = &server{inbox: h, opt: Options{Self: id, Incarnation: zab.Incarnation{byte(id)}, Boot: 1, TableHash: 9, TableText: "table",
 			ServerListener: s, LeaderListener: l, Handler: h, silenceTimeout: time.Hour, Dial: dialWithoutTimeout}}

@@ -97,7 +97,8 @@ func TestPeerAtAnotherAddress(t *testing.T) {
 	at := s[0].opt.Peers[1]
 	nowhere := listenLoopback(t)
 	_ = nowhere.Close()
-	s[0].opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{{nowhere.Addr().String(), nowhere.Addr().String()}, at.Places[0]}}}
+	dead := addressing.Place{ServerAddress: nowhere.Addr().String(), LeaderAddress: nowhere.Addr().String()}
+	s[0].opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{dead, at.Places[0]}}}
 	s[0].start(t)
 	s[1].start(t)
 	s[0].Dial(2)
@@ -128,7 +129,7 @@ func TestUnknownHostIsReported(t *testing.T) {
 func TestPeerWithoutAnAddress(t *testing.T) {
 	s := cluster(t, 2)
 	anywhere := strings.Replace(s[1].opt.ServerListener.Addr().String(), "127.0.0.1", "0.0.0.0", 1)
-	s[0].opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{{anywhere, anywhere}}}}
+	s[0].opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{{ServerAddress: anywhere, LeaderAddress: anywhere}}}}
 	s[0].opt.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == anywhere { // as if it ran on another machine
 			return nil, net.ErrClosed

@@ -83,5 +83,5 @@ func TestCommandOfAnEarlierReleaseIsDialled(t *testing.T) {
 	h.CallsOnly = false
 	_, err := r.Greet(h)
 	require.NoError(t, err)
-	require.Contains(t, r.Contacts(), addressing.Contact{ID: HelperNumbers, Places: []addressing.Place{{"d:2", "d:1"}}})
+	require.Contains(t, r.Contacts(), addressing.Contact{ID: HelperNumbers, Places: []addressing.Place{{ServerAddress: "d:2", LeaderAddress: "d:1"}}})
 }

@@ -11,7 +11,7 @@ import (
 // TestZkCliReconfigures changes the membership with ZooKeeper's shell.
 func TestZkCliReconfigures(t *testing.T) {
 	processes.NeedProgram(t, zkCli)
-	c := processes.NewWith(t, 3, `super_digest = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="`)
+	c := processes.NewWith(t, 3, "super_digest = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='\nadvertise_client_addresses = true")
 	follower := c.Followers()[0].ID
 	c.Plan(1)
 	fourth := c.Join()

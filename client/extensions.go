@@ -26,6 +26,7 @@ const (
 	ExtCheckCzxid      Extensions = 1 << 5 // Ops.CheckCzxid
 	ExtReplyLimit      Extensions = 1 << 6 // the server enforces Options.ReplyBytesMax
 	ExtMirror          Extensions = 1 << 7 // Client.Mirror
+	ExtCopy            Extensions = 1 << 8 // Client.Copy
 )
 
 // Extensions asks the server which extensions it has; ZooKeeper has none. There is
@@ -119,5 +120,16 @@ func (c *Client) Mirror(ctx context.Context, step *wire.MirrorRequest) (wire.Mir
 	req.frame = step.Append(req.frame)
 	var res wire.MirrorResponse
 	err := c.call(ctx, "mirror", "", req, res.Decode)
+	return res, err
+}
+
+// Copy reads a piece of the server's snapshots or log. Only operators and backups may do that. It exists for package backup;
+// docs/internals/extension-records.md describes the records.
+func (c *Client) Copy(ctx context.Context, piece *wire.CopyRequest) (wire.CopyResponse, error) {
+	req := c.newRequest(wire.OpCopy)
+	req.needs = ExtCopy
+	req.frame = piece.Append(req.frame)
+	var res wire.CopyResponse
+	err := c.call(ctx, "copy", "", req, res.Decode)
 	return res, err
 }

@@ -65,7 +65,7 @@ var errorNames = map[ErrorCode]string{
 	ErrSessionPassword: "SESSIONPASSWORD",
 	ErrReplyTooLarge:   "REPLYTOOLARGE", ErrLimitExceeded: "LIMITEXCEEDED",
 	ErrNodeReplaced: "NODEREPLACED", ErrDoneReplyTooLarge: "DONEREPLYTOOLARGE",
-	ErrMirrorBehind: "MIRRORBEHIND",
+	ErrMirrorBehind: "MIRRORBEHIND", ErrNeedsTLS: "NEEDSTLS",
 }
 
 // Name returns ZooKeeper's name for the code.

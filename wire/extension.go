@@ -18,6 +18,7 @@ const (
 	OpCheckCzxid      OpCode = 2005 // in a multi only
 	OpSetReplyLimit   OpCode = 2006
 	OpMirror          OpCode = 2007 // for operators: makes this cluster a copy of another one
+	OpCopy            OpCode = 2008 // for operators and backups: reads a piece of the snapshots or the log
 )
 
 // The error codes that the extension operations add. ZooKeeper does not have these codes.
@@ -27,6 +28,7 @@ const (
 	ErrNodeReplaced      ErrorCode = -2003 // the node is not the one with that czxid
 	ErrDoneReplyTooLarge ErrorCode = -2004 // a write succeeded, but its reply exceeds the client's limit
 	ErrMirrorBehind      ErrorCode = -2005 // the copy is incomplete, or its epoch is not above the original cluster's
+	ErrNeedsTLS          ErrorCode = -2006 // the servers encrypt their data, and this connection does not
 )
 
 // PathExtensions is the znode that lists a server's extensions. It appears in no list of children and in no count. Its

@@ -11,7 +11,7 @@ import (
 func TestExtensionsRoundTrip(t *testing.T) {
 	text := AppendExtensions(nil)
 	all := ExtensionsOf(OpLinearizable, OpListPage, OpDeleteRecursive, OpCreateParents, OpCheckNotExists,
-		OpCheckCzxid, OpSetReplyLimit, OpMirror)
+		OpCheckCzxid, OpSetReplyLimit, OpMirror, OpCopy)
 	if got := ParseExtensions(text); got != all {
 		t.Errorf("got %b, want %b", got, all)
 	}
@@ -44,7 +44,7 @@ func TestClassesOfExtensions(t *testing.T) {
 	for op, want := range map[OpCode]OpClass{
 		OpLinearizable: ClassSync, OpListPage: ClassRead, OpDeleteRecursive: ClassWrite, OpCreateParents: ClassWrite,
 		OpCheckNotExists: ClassUnknown, OpCheckCzxid: ClassUnknown, OpSetReplyLimit: ClassConnection,
-		1999: ClassUnknown, OpMirror: ClassWrite, 2008: ClassUnknown,
+		1999: ClassUnknown, OpMirror: ClassWrite, OpCopy: ClassConnection, 2009: ClassUnknown,
 	} {
 		if got := op.Class(); got != want {
 			t.Errorf("%v: got class %d, want %d", op, got, want)

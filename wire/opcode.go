@@ -122,6 +122,7 @@ var (
 		OpCheckCzxid - extensionFirst:      {"checkCzxid", ClassUnknown},
 		OpSetReplyLimit - extensionFirst:   {"setReplyLimit", ClassConnection},
 		OpMirror - extensionFirst:          {"mirror", ClassWrite},
+		OpCopy - extensionFirst:            {"copy", ClassConnection},
 	}
 )
 

@@ -3,6 +3,7 @@ package auth
 import (
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/security/policy"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -42,6 +43,7 @@ var (
 	ErrAddress       = &RefusalError{"the client's address is not in operators", "operators"}
 	ErrOtherUser     = &RefusalError{"on the server's machine, only root and the server's own user may do that", "operators"}
 	ErrForwarder     = &RefusalError{"the connection may come through a tunnel; connect directly, with zabkeeper 0.4.0 or later", "operator_proof"}
+	ErrBackupUser    = &RefusalError{"a login for backups may change nothing", "backup_users"}
 	ErrNotOwner      = &RefusalError{"only the super user and operators may do that, or a login that the root znode's ACL names " +
 		"and that no other ACL keeps out", "super_digest"}
 )
@@ -66,6 +68,8 @@ func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *RefusalError
 	switch {
 	case need == UseTree && !g.Logins.Admits(ids):
 		return ErrNoLogin
+	case need == Manage && g.Logins != nil && IsBackupUser(g.Logins.Policy(), ids):
+		return ErrBackupUser
 	case need == Manage && !IsSuper(ids):
 		return g.Operators.refuse(c)
 	}
@@ -95,4 +99,10 @@ func (c *Connection) checkPortDemands() *RefusalError {
 // IsSuper reports whether a client has logged in as the super user.
 func IsSuper(ids []tree.Identity) bool {
 	return slices.ContainsFunc(ids, func(id tree.Identity) bool { return id.Scheme == tree.Super.Scheme })
+}
+
+// IsBackupUser reports whether a client has logged in as a user for backups, and not as the super user.
+func IsBackupUser(p *policy.Policy, ids []tree.Identity) bool {
+	isListed := func(id tree.Identity) bool { return slices.Contains(p.BackupUsers, id.Scheme+":"+id.ID) }
+	return len(p.BackupUsers) > 0 && !IsSuper(ids) && slices.ContainsFunc(ids, isListed)
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Revoked reports whether a change of the policy has removed a client's user, or has ended its role as a super user. A
-// changed password revokes nothing, because the user's programs need time to get the new one.
+// Revoked reports whether a change of the policy has removed a client's user, has ended its role as a super user, or has
+// begun or ended its role as a user for backups. A changed password revokes nothing, because the user's programs need time to get the new one.
 func Revoked(before, now *policy.Policy, login *Login, ids []tree.Identity) bool {
-	if login.isRemovedFrom(now) {
+	if login.isRemovedFrom(now) || IsBackupUser(before, ids) != IsBackupUser(now, ids) {
 		return true
 	}
 	isDemoted := func(id tree.Identity) bool { return namesSuperUser(before, id) && !namesSuperUser(now, id) }

@@ -66,6 +66,7 @@ type Conn struct {
 	in      input.Buffer
 	attempt handshake.Attempt
 	tls     usage.TLSShare
+	copying *copying // nil unless the client has tried to copy the data
 	// stepTurns holds the permits for costly work, called turns, that a step waits for or uses; see package budget.
 	stepTurns   budget.Turns
 	repeatsRead bool          // the first request in the buffer has passed all checks, and waits in stepTurns

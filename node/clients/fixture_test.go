@@ -38,7 +38,7 @@ type server struct {
 func newServer(t testing.TB, change ...func(*Options)) *server {
 	providers, err := auth.New(auth.Options{})
 	require.NoError(t, err)
-	o := Options{Server: 1, IDs: LocalIDs(1, [16]byte{1}, 1), Auth: providers,
+	o := Options{Server: 1, IDs: LocalIDs(1, [16]byte{1}, 1), Auth: providers, Files: noFiles{},
 		Limits: Limits{MinSessionMs: 1000, MaxSessionMs: 60_000, HandshakeTimeout: 10 * time.Second,
 			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: 20_000, RequestsPerClient: 8192}}
 	for _, f := range change {
@@ -300,3 +300,12 @@ func set(path string) []byte {
 }
 
 func syncOf(path string) []byte { return (&wire.PathRequest{Path: []byte(path)}).Append(nil) }
+
+// noFiles is a server that has removed all its files, and admits the token whose proof is "valid".
+type noFiles struct{}
+
+func (noFiles) Copy(*wire.CopyRequest) (wire.CopyResponse, error) {
+	return wire.CopyResponse{}, wire.ErrNoNode
+}
+func (noFiles) BackupInvitation(_ uint64, proof []byte) string { return string(proof) }
+func (noFiles) AdmitsBackup(invitation string) bool            { return invitation == "valid" }

@@ -156,6 +156,8 @@ func (c *Conn) appendBody(r *pipeline.Request, reply output.Reply) {
 		reply.Set(append(reply.Buffer(), r.Body...))
 	case r.Code != wire.OK:
 		c.dialect.CompleteRefusal(r, reply, r.Code)
+	case r.Op == wire.OpCopy:
+		reply.Set(append(reply.Buffer(), r.Body...))
 	case r.Op == wire.OpSync:
 		appendSync(r.Body, reply)
 	case r.Op == wire.OpWhoAmI:

@@ -29,6 +29,9 @@ func (c *Conn) serve() worker.State {
 		return c.receive()
 	}
 	c.active.Store(true)
+	if c.awaitsFiles(payload) {
+		c.consultFiles(payload)
+	}
 	accepts, reads := c.prepare(payload)
 	if !accepts {
 		return worker.Parked
@@ -133,6 +136,9 @@ func (c *Conn) requests() worker.State {
 		if n > 0 && !c.stateLocked && c.checksParents(payload) {
 			return worker.Again // begin a new step, which locks the state
 		}
+		if c.awaitsFiles(payload) {
+			return worker.Again // begin a new step, which holds no lock yet
+		}
 		if !ok {
 			c.dialect.RefuseFrame(c.in.Bytes(), true)
 			return c.endRequests()
@@ -156,6 +162,7 @@ func (c *Conn) requests() worker.State {
 		if c.repeatsRead {
 			return c.pause(flowcontrol.ReplyTurn)
 		}
+		c.copying.forgetReply()
 		c.in.Skip(c.in.Need())
 		c.s.large.Release(&c.large)
 	}
@@ -241,6 +248,8 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 		r.Body = (&wire.SASLToken{Token: token}).Append(nil)
 	case wire.OpSetReplyLimit:
 		r.Body = body
+	case wire.OpCopy:
+		r.Body, r.Code = c.copying.body, c.copying.code
 	default: // whoAmI is answered later, in the order of the requests
 	}
 	if !answered {

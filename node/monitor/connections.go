@@ -93,6 +93,7 @@ func lastOpName(op wire.OpCode, received uint64) string {
 		wire.OpKeeperCheckNotExists: "CHEC",
 		wire.OpCheckStat:            "CHEC",
 		wire.OpSetReplyLimit:        "RPLM",
+		wire.OpCopy:                 "COPY",
 	}
 	if name := names[op]; name != "" && received > 0 {
 		return name

@@ -41,9 +41,14 @@ func (t Token) Invitation() string {
 }
 
 // Proof returns what a server with this data directory sends instead of the token.
-func (t Token) Proof(inc zab.Incarnation) []byte {
+func (t Token) Proof(inc zab.Incarnation) []byte { return t.sign(inc[:]) }
+
+// SessionProof returns what a backup sends instead of the token, with wire.SchemeBackup.
+func (t Token) SessionProof(session uint64) []byte { return t.sign(roster.SessionChallenge(session)) }
+
+func (t Token) sign(challenge []byte) []byte {
 	key := t.key()
-	return append([]byte(key.Public().(ed25519.PublicKey)), ed25519.Sign(key, inc[:])...)
+	return append([]byte(key.Public().(ed25519.PublicKey)), ed25519.Sign(key, challenge)...)
 }
 
 // guestMissedScansMax is the number of consecutive reaper scans during which a guest (a server that follows without

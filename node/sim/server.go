@@ -228,6 +228,7 @@ func (s *server) clientOptions() clients.Options {
 		Server:   s.id,
 		IDs:      clients.LocalIDs(s.id, s.disk.Identity().Incarnation, boot),
 		Auth:     providers,
+		Files:    s.engine,
 		Settings: treeSettings,
 		Limits: clients.Limits{
 			MinSessionMs:       s.settings().minSessionMs,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/protocol/formats"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // Reader reads and verifies the body of a snapshot. It returns io.EOF only if the whole file is valid.
@@ -35,7 +36,21 @@ func open(fsys vfs.FS, file, name string) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{blocks: blockReader{f: f, name: filepath.Base(file)}}
+	return read(f, filepath.Base(file), name)
+}
+
+// File has the bytes of a snapshot.
+type File interface {
+	io.ReaderAt
+	io.Closer
+	Size() (int64, error)
+}
+
+// OpenFile is Open for the snapshot as of z in a file that need not be on a disk.
+func OpenFile(f File, z zxid.Zxid) (*Reader, error) { return read(f, Name(z), Name(z)) }
+
+func read(f File, fileName, name string) (*Reader, error) {
+	r := &Reader{blocks: blockReader{f: f, name: fileName}}
 	if err := r.begin(name); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
@@ -154,7 +169,7 @@ func verify(fsys vfs.FS, file, name string) (h Header, size int64, err error) {
 
 // blockReader returns the compressed stream, and checks each block first.
 type blockReader struct {
-	f       vfs.File
+	f       File
 	name    string
 	size    int64
 	off     int64

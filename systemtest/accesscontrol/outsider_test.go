@@ -262,7 +262,7 @@ func requestBodies(path string) [][]byte {
 // withoutZnodeAccess are the operations that show and change no znode of a team even for its members.
 var withoutZnodeAccess = []wire.OpCode{wire.OpPing, wire.OpSync, wire.OpAuth, wire.OpSASL, wire.OpWhoAmI, wire.OpSetReplyLimit,
 	wire.OpCloseSession,
-	wire.OpCheckWatches, wire.OpRemoveWatches, wire.OpGetEphemerals, wire.OpReconfig, wire.OpMirror}
+	wire.OpCheckWatches, wire.OpRemoveWatches, wire.OpGetEphemerals, wire.OpReconfig, wire.OpMirror, wire.OpCopy}
 
 // requests returns bodies for an operation. Those that contain other operations get each of them.
 func requests(op wire.OpCode, operations []wire.OpCode, path string) (all [][]byte) {

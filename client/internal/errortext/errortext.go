@@ -57,6 +57,7 @@ var phrases = map[wire.ErrorCode]string{
 	wire.ErrLimitExceeded:           "more nodes than the limit, nothing was done",
 	wire.ErrNodeReplaced:            "node was deleted and created again",
 	wire.ErrMirrorBehind:            "the copy has not caught up yet",
+	wire.ErrNeedsTLS:                "the servers encrypt their data, so a copy needs TLS too",
 
 	wire.ErrSessionClosedRequireSASLAuth: "the server only serves authenticated clients",
 }

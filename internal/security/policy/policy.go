@@ -18,6 +18,7 @@ type Policy struct {
 	SuperDigest    string // user:hash; "" for none
 	SuperSubject   string // the subject of a certificate; "" for none
 	SASLSuperUsers []string
+	BackupUsers    []string // scheme:id
 
 	Rules *access.Rules // nil for none
 }

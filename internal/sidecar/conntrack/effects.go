@@ -22,7 +22,7 @@ func known(op wire.OpCode) bool {
 		return true
 	case wire.OpAddWatch, wire.OpCheckWatches, wire.OpRemoveWatches, wire.OpSetWatches, wire.OpSetWatches2:
 		return true
-	case wire.OpPing, wire.OpAuth, wire.OpSASL, wire.OpWhoAmI, wire.OpSetReplyLimit:
+	case wire.OpPing, wire.OpAuth, wire.OpSASL, wire.OpWhoAmI, wire.OpSetReplyLimit, wire.OpCopy:
 		return true
 	}
 	return false

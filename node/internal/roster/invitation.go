@@ -3,6 +3,7 @@ package roster
 import (
 	"crypto/ed25519"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -67,12 +68,25 @@ func PermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs int64)
 }
 
 // ProvenInvitation returns the InvitationPath of the token with which a data directory has made its proof; "" for a wrong proof.
-func ProvenInvitation(inc zab.Incarnation, proof []byte) string {
+func ProvenInvitation(inc zab.Incarnation, proof []byte) string { return proven(inc[:], proof) }
+
+// SessionChallenge returns what a token signs for a client's session. It is shorter than an incarnation, so that one who
+// overhears the proof cannot join with it.
+func SessionChallenge(session uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte("copy"), session)
+}
+
+// ProvenForSession is ProvenInvitation for a client's session.
+func ProvenForSession(session uint64, proof []byte) string {
+	return proven(SessionChallenge(session), proof)
+}
+
+func proven(challenge, proof []byte) string {
 	if len(proof) != ed25519.PublicKeySize+ed25519.SignatureSize {
 		return ""
 	}
 	public, signature := proof[:ed25519.PublicKeySize], proof[ed25519.PublicKeySize:]
-	if !ed25519.Verify(public, inc[:], signature) {
+	if !ed25519.Verify(public, challenge, signature) {
 		return ""
 	}
 	return InvitationPath(public)

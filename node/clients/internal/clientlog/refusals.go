@@ -76,8 +76,10 @@ var (
 		metric:  counters.AuthFailed,
 	}
 	AdminLoginFailed = &Refusal{message: "a client of the admin commands could not log in"}
+	CopyNeedsTLS     = &Refusal{message: "a client may not copy the data without TLS, because the servers encrypt it", setting: "[tls]"}
+	CopyFailed       = &Refusal{message: "could not read the files that a client copies"}
 	NotAdmitted      = &Refusal{message: "a client was refused: %s"}
-	LoginRevoked     = &Refusal{message: "a client was disconnected, because a reload has removed its user, or its rights as a super user"}
+	LoginRevoked     = &Refusal{message: "a client was disconnected, because a reload has removed its user, or has changed its rights"}
 	RulesChanged     = &Refusal{message: "a client was disconnected, so that it asks again for what the earlier access rules have refused"}
 )
 

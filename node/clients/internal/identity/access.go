@@ -58,11 +58,11 @@ func (c *Client) reportRefusal(operation string, r access.Refusal) (logged bool)
 	if !r.Trial {
 		c.access.refusedBy = cmp.Or(c.access.refusedBy, c.access.rules)
 	}
-	return c.authorizer.reportRefusal(r, c.names(), clientlog.Request{Client: c.remote, Operation: operation, Path: r.Path})
+	return c.authorizer.reportRefusal(r, c.Names(), clientlog.Request{Client: c.remote, Operation: operation, Path: r.Path})
 }
 
-// names returns the client's identities for the log.
-func (c *Client) names() string {
+// Names returns the client's identities for the log.
+func (c *Client) Names() string {
 	if c.access.names == "" {
 		c.access.names = publicNames(c.list)
 	}

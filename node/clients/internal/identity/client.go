@@ -22,6 +22,8 @@ type Client struct {
 	reader   tree.Reader
 	sasl     auth.Login
 	admitted bool // authentication is not enforced, or has succeeded
+	backsUp  bool // it has logged in as one of the users for backups
+	hasToken bool // see SetBackupToken
 	access   accessState
 
 	command  bool // it claims to be one of zabkeeper's commands for operators
@@ -85,7 +87,7 @@ func (c *Client) LoggedIn() bool { return c.admitted || c.May(auth.UseTree) }
 
 // Check returns the error with which a request is refused before its body is checked, or wire.OK.
 func (c *Client) Check(op wire.OpCode, body []byte) wire.ErrorCode {
-	if c.admitted && !c.hidden && !c.readOnly {
+	if c.admitted && !c.hidden && !c.readOnly && !c.backsUp {
 		return wire.OK
 	}
 	return c.checkRestricted(op, body)
@@ -95,33 +97,21 @@ func (c *Client) checkRestricted(op wire.OpCode, body []byte) wire.ErrorCode {
 	if op == wire.OpAuth || op == wire.OpSASL {
 		return wire.OK
 	}
-	if !c.admitted && !c.invitesItself(op, body) && c.Require(auth.UseTree) != nil {
+	if !c.admitted && !c.isForBackup(op, body) && c.Require(auth.UseTree) != nil {
 		return wire.ErrSessionClosedRequireSASLAuth
 	}
 	alwaysAllowed := op == wire.OpPing || op == wire.OpCloseSession
-	if c.hidden && !alwaysAllowed && c.Require(auth.Manage) != nil {
+	if c.hidden && !alwaysAllowed && !c.isForBackup(op, body) && c.Require(auth.Manage) != nil {
 		return wire.ErrNoAuth
 	}
 	if c.readOnly && refusedReadOnly(op) {
 		return wire.ErrNotReadOnly
 	}
-	return wire.OK
-}
-
-// invitesItself reports whether an operator's command needs this request to keep an invitation, as 'backup create' does. Admin
-// rights suffice for that, also where clients must log in.
-func (c *Client) invitesItself(op wire.OpCode, body []byte) bool {
-	switch op {
-	case wire.OpCreate2, wire.OpExists, wire.OpGetData:
-		r := wire.NewReader(body)
-		if path := string(r.Buffer()); path != wire.PathExtensions && !strings.HasPrefix(path, tree.PathInvitations) {
-			return false
-		}
-	case wire.OpSetReplyLimit, wire.OpSetWatches, wire.OpSetWatches2, wire.OpPing, wire.OpCloseSession:
-	default:
-		return false
+	if class := op.Class(); c.backsUp && !alwaysAllowed && (class == wire.ClassWrite || class == wire.ClassReconfig) {
+		_ = c.authorizer.logRefusal(auth.ErrBackupUser, c.remote)
+		return wire.ErrNoAuth
 	}
-	return c.command && c.May(auth.Manage)
+	return wire.OK
 }
 
 // refusedReadOnly reports whether a server without a leader refuses this operation.

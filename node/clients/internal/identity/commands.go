@@ -110,7 +110,7 @@ func (c *Client) AdmitWord(word string) error {
 		return nil
 	}
 	first := clientlog.Request{Client: c.remote, Operation: word}
-	return c.authorizer.refuseWholeTree(verdict, errors.New(explain(refusal, &c.from)), c.names(), first)
+	return c.authorizer.refuseWholeTree(verdict, errors.New(explain(refusal, &c.from)), c.Names(), first)
 }
 
 // Viewer decides which parts of a path a client may see in the reply to a four-letter word. Such a client has no login.

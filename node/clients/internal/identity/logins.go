@@ -33,6 +33,7 @@ func (c *Client) add(ids []tree.Identity) error {
 	c.reader.Identities = encoded
 	c.forgetGuard()
 	c.admitted = c.authorizer.providers.Admits(all)
+	c.backsUp = auth.IsBackupUser(c.authorizer.providers.Policy(), all)
 	return nil
 }
 
@@ -63,6 +64,9 @@ func (c *Client) Authenticate(body []byte) (code wire.ErrorCode, answered bool) 
 func (c *Client) identify(scheme string, credentials []byte) ([]tree.Identity, error) {
 	if scheme == wire.SchemeOperator && c.command && c.May(auth.Manage) {
 		return []tree.Identity{tree.Super}, nil
+	}
+	if scheme == wire.SchemeBackup && c.hasToken {
+		return nil, nil
 	}
 	return c.authorizer.providers.Identify(scheme, credentials, &c.from)
 }
@@ -167,5 +171,5 @@ func (c *Client) ReportPassword() {
 	if !accepted {
 		message = "a client is connected with a password that is no longer valid, so it cannot log in again"
 	}
-	c.authorizer.log.Notify(clientlog.Notice{Message: message, Who: c.names()}, clientlog.Request{Client: c.remote})
+	c.authorizer.log.Notify(clientlog.Notice{Message: message, Who: c.Names()}, clientlog.Request{Client: c.remote})
 }

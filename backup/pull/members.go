@@ -1,0 +1,110 @@
+package pull
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// probeTimeout is short, so that a session has time to try other servers.
+const probeTimeout = 2 * time.Second
+
+// Members knows the client addresses of a cluster. Its methods are safe for concurrent use.
+type Members struct {
+	cluster remote.Cluster
+	contact atomic.Pointer[remote.Self] // the latest reply of a server that has a leader
+}
+
+// NewMembers returns Members that know only the addresses that the user has named.
+func NewMembers(cluster remote.Cluster) *Members { return &Members{cluster: cluster} }
+
+// Addresses returns the addresses that the user has named, followed by those of the members.
+func (m *Members) Addresses() []string {
+	var listed []wire.EnsembleServer
+	if contact := m.contact.Load(); contact != nil {
+		listed = contact.Ensemble()
+	}
+	return addMembers(m.cluster.Addresses(), listed)
+}
+
+var errNoLeader = errors.New("the server has no leader")
+
+// probe asks a server about itself, and learns the members from it. It fails for a server of another cluster, which must get
+// neither a login nor a token.
+func (m *Members) probe(ctx context.Context, address string) (*remote.Self, error) {
+	asker := m.cluster.Asker()
+	asker.Timeout = probeTimeout
+	self, err := asker.Self(ctx, address)
+	contact := m.contact.Load()
+	switch {
+	case err != nil:
+		return nil, err
+	case !self.Serving && self.Leader == 0:
+		return nil, errNoLeader
+	case contact == nil:
+	case slices.Contains(m.cluster.Addresses(), address):
+		if self.Cluster != contact.Cluster {
+			return nil, ErrOtherHistory
+		}
+	case !contact.SameCluster(self):
+		return nil, errors.New("from here, a member's address leads to another cluster")
+	}
+	m.contact.Store(self)
+	return self, nil
+}
+
+func (m *Members) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if dial := m.cluster.Asker().Dial; dial != nil {
+		return dial(ctx, network, address)
+	}
+	return client.DefaultDialer(ctx, network, address)
+}
+
+// Learn asks the server at an address for the members. Without an answer, the known ones remain.
+func (m *Members) Learn(ctx context.Context, address string) { _, _ = m.probe(ctx, address) }
+
+// addMembers returns the given addresses, followed by the members' client addresses. A member's row may lack its
+// TLS port. So a given port that appears in no row is also tried at each member's host.
+func addMembers(given []string, members []wire.EnsembleServer) []string {
+	all := slices.Clone(given)
+	add := func(address string) {
+		if address != "" && !slices.Contains(all, address) {
+			all = append(all, address)
+		}
+	}
+	hasSecurePort := func(address string) bool {
+		_, port, _ := net.SplitHostPort(address) // an address without a port matches none
+		return slices.ContainsFunc(members, func(m wire.EnsembleServer) bool { return strconv.Itoa(int(m.SecurePort)) == port })
+	}
+	members = memberlist.AllDialled(members, slices.ContainsFunc(given, hasSecurePort))
+	var otherPorts []string
+	for _, address := range given {
+		_, port, err := net.SplitHostPort(address)
+		inRow := slices.ContainsFunc(members, func(m wire.EnsembleServer) bool { return strconv.Itoa(int(m.ClientPort)) == port })
+		if err == nil && !inRow {
+			otherPorts = append(otherPorts, port)
+		}
+	}
+	for _, m := range members {
+		if m.Number >= replica.HelperNumbers {
+			continue
+		}
+		for _, port := range otherPorts {
+			add(net.JoinHostPort(m.Host, port))
+		}
+		if !m.OnlyLocal(members) {
+			add(m.ClientAddress())
+		}
+	}
+	return all
+}

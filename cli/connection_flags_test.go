@@ -29,16 +29,14 @@ var connectingCommands = map[string]string{
 	"top end": "0x1", "top owner": "/", "top release": "10.0.0.1", "top slow": "10.0.0.1", "tree": "", "watch": "/", "word": "dump",
 	"multi": "", "put": "/a x", "append": "/a x", "trace": "",
 	"getAcl": "/", "setAcl": "/a world:anyone:cdrwa", "setquota": "-n 1 /a", "listquota": "/a", "delquota": "/a", "whoami": "",
-	"elect-leader": "",
+	"elect-leader": "", "config show": "",
 }
 
 var (
 	// needingAnEnsemble are the commands that do not get far enough with a single server.
 	needingAnEnsemble = []string{"backup create", "follow", "lead", "migrate", "node replace"}
 	// askingWithWords send only four-letter words here, which need no login.
-	askingWithWords = []string{"balance", "elect-leader", "node add", "node format", "node list", "node remove", "status", "word"}
-	// refusingTheLogin need admin rights for a word, which cannot carry a login. They must say so.
-	refusingTheLogin = []string{"fault"}
+	askingWithWords = []string{"balance", "node add", "node format", "node list", "node remove", "status", "word"}
 )
 
 // TestCommandsObeyTheConnectionFlags looks at what each command sends to the server in --server.
@@ -65,11 +63,7 @@ func TestCommandsObeyTheConnectionFlags(t *testing.T) {
 			err := runUntilSent(t, server, name, "--auth digest:anna:secret "+arguments, func(sent []byte) bool {
 				return bytes.Contains(sent, []byte("anna:secret"))
 			})
-			if slices.Contains(refusingTheLogin, name) {
-				require.ErrorContains(t, err, "the login in --auth")
-			} else {
-				require.NoError(t, err)
-			}
+			require.NoError(t, err)
 		})
 	}
 }

@@ -178,6 +178,9 @@ line, 3 if no server could be reached. lock and elect have their own.`,
 			if c.Name() == "elect-leader" { // the only command of the shell's that is not about the tree
 				c.GroupID = operateGroup
 			}
+			if c.Name() == "config" {
+				c.AddCommand(operate.ConfigShow(env))
+			}
 			root.AddCommand(c)
 		}
 	}

@@ -23,6 +23,8 @@ func (n *Node) newTop() *topserver.Server {
 		State:   n.state,
 		Clients: n.clients,
 		Ask:     ask,
+		Command: func(c *clients.Conn, line string) string { return n.monitor.Operate(c, line) },
+		InForce: n.opt.InForce,
 		Log:     n.log,
 	})
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/settings/inforce"
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
@@ -22,4 +23,12 @@ func (o *Options) reportedLimits() diagnosis.Limits {
 		limits.DisabledSchemes = append(limits.DisabledSchemes, "x509")
 	}
 	return limits
+}
+
+// publicSettings returns the rules and limits that 'zabkeeper status' compares between servers. No reload changes them.
+func (o *Options) publicSettings() map[string]string {
+	if o.InForce == nil {
+		return nil
+	}
+	return inforce.Public(o.InForce())
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/security/policy"
+	"github.com/zabkeeper/zabkeeper/internal/settings/inforce"
 	"github.com/zabkeeper/zabkeeper/internal/settings/reload"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/server/internal/encryption"
@@ -58,7 +59,8 @@ type reloader struct {
 	// Why a file could not be opened at the last try; "" if it could.
 	logFailure, settingsFailure string
 
-	last atomic.Pointer[unappliedChanges] // what the last reload left undone, for other goroutines; never nil
+	last    atomic.Pointer[unappliedChanges]  // what the last reload left undone, for other goroutines; never nil
+	applied atomic.Pointer[[]inforce.Setting] // see noteApplied; never nil
 }
 
 // newReloader returns the reloader of a server that has not started yet.
@@ -76,6 +78,7 @@ func newReloader(p *process, log zerolog.Logger) *reloader {
 		logLevel:   p.Config.Log.Level,
 	}
 	r.last.Store(&unappliedChanges{Reload: diagnosis.Reload{SettingAmongUsers: len(p.Config.SASL.MisplacedSettings()) > 0}})
+	r.noteApplied()
 	return r
 }
 
@@ -167,6 +170,7 @@ func (r *reloader) reloadSettings() reload.Result {
 		result.Applied = append(result.Applied, "log.level")
 	}
 	r.last.Store(left)
+	r.noteApplied()
 	r.logReloaded(c, result.NotRun)
 	return result
 }

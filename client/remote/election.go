@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 )
@@ -16,11 +15,14 @@ import (
 // electPollInterval is how often Elect asks whether there is a new leader.
 const electPollInterval = 20 * time.Millisecond
 
+// Operator sends an operator's command to a server. It returns an error if the server refuses it.
+type Operator func(ctx context.Context, address, command string) (reply string, err error)
+
 // Elect calls an election through a server. If the argument 'to' is not 0, it instead transfers the leadership to the
 // server with that number. It returns a sentence that names the leader.
-func (a Asker) Elect(ctx context.Context, server *Self, to uint32) (string, error) {
+func (a Asker) Elect(ctx context.Context, operate Operator, server *Self, to uint32) (string, error) {
 	if to == 0 {
-		return a.requestElection(ctx, server, "elect")
+		return a.requestElection(ctx, operate, server, "elect")
 	}
 	shown := serverzero.Shown(to, server.HasZero)
 	var voters []string
@@ -36,7 +38,7 @@ func (a Asker) Elect(ctx context.Context, server *Self, to uint32) (string, erro
 	if err != nil || leaderOf(server) == to {
 		return describeLeader(server), err
 	}
-	text, err := a.requestElection(ctx, server, fmt.Sprintf("handover %d", to))
+	text, err := a.requestElection(ctx, operate, server, fmt.Sprintf("handover %d", to))
 	if err == nil && !strings.HasPrefix(text, fmt.Sprintf("server %d ", shown)) {
 		err = fmt.Errorf("%s now, because server %d could not take over; try again", text, shown)
 	}
@@ -44,28 +46,12 @@ func (a Asker) Elect(ctx context.Context, server *Self, to uint32) (string, erro
 }
 
 // requestElection sends an operator's command that makes the leader step down, and waits for the next one.
-func (a Asker) requestElection(ctx context.Context, server *Self, command string) (string, error) {
-	answer, err := a.Operate(ctx, server.Address, command)
-	if err != nil {
+func (a Asker) requestElection(ctx context.Context, operate Operator, server *Self, command string) (string, error) {
+	if _, err := operate(ctx, server.Address, command); err != nil {
 		return "", err
 	}
-	if refusal, refused := strings.CutPrefix(strings.TrimSpace(answer), wording.Refused); refused || answer == "" {
-		return "", explainRefusedElection(serverzero.Reword(refusal, server.HasZero))
-	}
-	server, err = a.awaitLeader(ctx, server, server.Epoch)
+	server, err := a.awaitLeader(ctx, server, server.Epoch)
 	return describeLeader(server), err
-}
-
-// explainRefusedElection adds advice if the server has refused the command because this machine is not an operator's. That
-// typically happens to a script that begins with the command 'start', which is another name for elect-leader.
-func explainRefusedElection(refusal string) error {
-	if !strings.HasSuffix(refusal, wording.NotInOperators) {
-		return errors.New(refusal)
-	}
-	return fmt.Errorf("%s; servers elect a leader by themselves, so start is not needed. To force a new election, "+
-		"run it on that server's own machine (behind NAT, through 127.0.0.1), "+
-		"from an address in its setting operators, or with the certificate of x509.super_user. "+
-		"This command cannot log in with a password", refusal)
 }
 
 // awaitLeader waits until the server serves clients in a later epoch than the given one.

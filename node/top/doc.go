@@ -1,2 +1,3 @@
-// Package top has the requests and answers of 'zabkeeper top' and 'zabkeeper trace'. Ask sends one to any server.
+// Package top has the requests and answers of 'zabkeeper top', 'trace' and 'config show', and carries operators' other
+// commands with a login. Ask sends one to any server.
 package top

@@ -13,6 +13,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/tracing"
+	"github.com/zabkeeper/zabkeeper/internal/settings/inforce"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -29,6 +30,9 @@ const (
 	OpRelease Op = "release" // stops throttling the Target
 	OpToken   Op = "token"   // creates a token with which a browser sees reports and owners for TokenTime
 	OpTrace   Op = "trace"   // returns the messages between the servers; if Request.Trace is nil, it acts like OpCheck
+
+	OpSettings Op = "settings" // compares the settings of all members
+	OpCommand  Op = "command"  // carries out the Target, which is an operator's command such as "elect", at this server alone
 
 	OpSlowed Op = "slowed" // lists the throttled clients; only servers send it
 )
@@ -101,7 +105,7 @@ func (r *Request) Check() error {
 		return fmt.Errorf("the timeout must be between 1ms and %v", TimeoutMax)
 	}
 	switch r.Op {
-	case OpCheck, OpToken, OpTrace, OpSlowed:
+	case OpCheck, OpToken, OpTrace, OpSettings, OpCommand, OpSlowed:
 		return nil
 	case OpReport:
 		return r.Query.WithDefaults().check()
@@ -155,6 +159,10 @@ type Answer struct {
 
 	Trace []tracing.Batch `json:"trace,omitempty"` // the result of OpTrace, with a batch for each member
 
+	Reply    string            `json:"reply,omitempty"`    // the result of OpCommand
+	Settings []inforce.Row     `json:"settings,omitempty"` // the result of OpSettings
+	Sealed   []inforce.Setting `json:"sealed,omitempty"`   // one member's part of OpSettings; only servers get it
+
 	Error string `json:"error,omitempty"`
 	Kind  string `json:"kind,omitempty"` // the text of ErrNotOperator or ErrNotFound
 }
@@ -192,17 +200,17 @@ var (
 	ErrUnsupported = errors.New("the server is not a zabkeeper server")
 )
 
-// refusedError is a server's reason for not carrying out a request.
-type refusedError struct {
+// RefusedError is a server's reason for not carrying out a request.
+type RefusedError struct {
 	text string
 	kind error // may be nil
 }
 
-func (e *refusedError) Error() string { return e.text }
-func (e *refusedError) Unwrap() error { return e.kind }
+func (e *RefusedError) Error() string { return e.text }
+func (e *RefusedError) Unwrap() error { return e.kind }
 
 // Refused returns an error of a kind, with its own text.
-func Refused(text string, kind error) error { return &refusedError{text, kind} }
+func Refused(text string, kind error) error { return &RefusedError{text, kind} }
 
 // Failure returns the answer that carries an error to the caller.
 func Failure(err error) *Answer {
@@ -220,7 +228,7 @@ func (a *Answer) Err() error {
 	if a.Error == "" {
 		return nil
 	}
-	return &refusedError{a.Error, map[string]error{ErrNotOperator.Error(): ErrNotOperator, ErrNotFound.Error(): ErrNotFound}[a.Kind]}
+	return &RefusedError{a.Error, map[string]error{ErrNotOperator.Error(): ErrNotOperator, ErrNotFound.Error(): ErrNotFound}[a.Kind]}
 }
 
 // Command is the operator command for this package. A client sends the four-letter word "oper", then Command, then a
@@ -243,9 +251,9 @@ func Ask(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
 	case strings.HasPrefix(text, "refused: the command is too long"):
 		return nil, errors.New("the request is too long; name the session instead of the path")
 	case strings.HasPrefix(text, "refused: ") && !strings.HasPrefix(text, "refused: unknown command"): // for example, from a load balancer
-		return nil, &refusedError{strings.TrimSpace(text), ErrUnsupported}
+		return nil, &RefusedError{strings.TrimSpace(text), ErrUnsupported}
 	case text == "":
-		return nil, &refusedError{"it closes the connection without an answer, as ZooKeeper does, " +
+		return nil, &RefusedError{"it closes the connection without an answer, as ZooKeeper does, " +
 			"or a server at its limit of connections; read its log", ErrUnsupported}
 	case json.Unmarshal([]byte(text), &a) != nil:
 		return nil, ErrUnsupported

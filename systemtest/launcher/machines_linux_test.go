@@ -128,7 +128,7 @@ func TestTableFromZeroBehindNAT(t *testing.T) {
 	client.do(documented(`printf 'create list\nappend list bread\n' >input.txt`))
 	client.do(documented("bin/zabkeeper cli 203.0.113.10 2181 <input.txt"))
 
-	client.refuse("echo start | bin/zabkeeper cli 203.0.113.10 2181", "is not in operators; servers elect a leader")
+	client.refuse("echo start | bin/zabkeeper cli 203.0.113.10 2181", "servers elect a leader by themselves")
 	machines[0].do("bin/zabkeeper cli 127.0.0.1 2181 elect-leader --to 0")
 	for _, machine := range machines[:3] { // the leader's machine cannot reach its own public address
 		machine.do("bin/zabkeeper backup create backups localhost:2181")

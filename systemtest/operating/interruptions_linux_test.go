@@ -31,6 +31,7 @@ var finiteCommands = map[string]string{
 	"bench":          "--duration 100ms --warmup 0s $SERVER$P",
 	"chat":           "--room room --name anna",
 	"cli":            "get $P",
+	"config show":    "",
 	"cp":             "$P/a $P/b",
 	"create":         "$P/b",
 	"delete":         "$P/a",

@@ -15,7 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// Top sends a request about the cluster's clients. It first finds a server that accepts this user as an operator, and
+// Top sends a request about the cluster's clients or servers. It first finds a server that accepts this user as an operator, and
 // then sends the request to that server alone. A server that hangs therefore causes little delay, and the request is
 // executed only once.
 func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
@@ -100,14 +100,13 @@ func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout ti
 func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) {
 	// Usually every server but the local one refuses the check. Quiet tells them not to log these refusals.
 	check := top.Request{Op: top.OpCheck, Login: r.Login, Quiet: true}
-	if r.Op == top.OpTrace {
-		// Use OpTrace for the check itself, so that a server that is too old to support tracing fails the check and is
-		// not chosen.
-		check.Op = top.OpTrace
+	if r.Op == top.OpTrace || r.Op == top.OpSettings {
+		// These change nothing, so they can be their own check. A server that is too old for them then fails it, and is not chosen.
+		check.Op = r.Op
 	}
 	results := c.checkInTurn(ctx, check, max(remote.AskTime, r.Timeout()))
 	reasons, refusing, unsupported := map[string]string{}, "", false
-	causes := map[string]error{}
+	causes, declined := map[string]error{}, false
 	for range c.Servers {
 		got := <-results
 		if got.err == nil {
@@ -120,6 +119,8 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 		case errors.Is(got.err, top.ErrUnsupported):
 			unsupported = true
 			reason = c.Reason(ctx, got.server, got.err)
+		case errors.As(got.err, new(*top.RefusedError)):
+			declined = true
 		}
 		reasons[got.server] = wording.PrintableLine(reason)
 		causes[got.server] = got.err
@@ -141,7 +142,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 			_, _ = c.askTop(ctx, refusing, check, remote.AskTime) // ask again without Quiet, so that the server logs the refusal
 		}
 		return "", console.Failed(c.adviseAdminRights(errors.New(reasons[refusing])))
-	case unsupported:
+	case unsupported, declined:
 		return "", console.Failed(errors.New(unreachable.describe("ask")))
 	}
 	return "", console.Exit(console.StatusNoServers, unreachable)

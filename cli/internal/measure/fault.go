@@ -13,9 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
-	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/node/faults"
+	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
 func newFaultCommand(env *cluster.Environment) *cobra.Command {
@@ -62,7 +62,6 @@ Separate several faults with commas. The short form of the delays is
 	cmd.Flags().StringVar(&mode, "mode", "", "the faults in short form")
 	flagcheck.Declare(cmd,
 		flagcheck.Address(faultHasAddress),
-		flagcheck.NoLogin(),
 	)
 	return cmd
 }
@@ -118,17 +117,13 @@ func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address,
 	if len(c.Servers) > 1 {
 		server = c.LocalFirst(ctx, c.Servers)[0]
 	}
-	answer, err := c.Asker().Operate(ctx, server, command)
+	answer, err := c.Operate(ctx, server, command)
+	if _, refused := errors.AsType[*top.RefusedError](err); refused {
+		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", server, err))
+	}
 	if err != nil {
 		return console.Exit(console.StatusNoServers, err)
 	}
-	if answer = strings.TrimSpace(answer); answer == "" || strings.HasPrefix(answer, wording.Refused) {
-		if c.LogsIn() {
-			answer += "; this command cannot use the login in --auth, so run it on the server's machine"
-		}
-		refusal := strings.TrimPrefix(answer, wording.Refused)
-		return console.Exit(console.StatusFailed, fmt.Errorf("%s: %s", server, refusal))
-	}
-	_, err = fmt.Fprintln(env.Stdout, answer)
+	_, err = fmt.Fprintln(env.Stdout, strings.TrimSpace(answer))
 	return err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/node/top"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -28,8 +29,8 @@ func newWordCommand(env *cluster.Environment) *cobra.Command {
 		Long: `Send a four-letter word to each of the servers, and print their answers:
 ` + strings.Join(Words, " ") + `
 
-On a server's machine, root and the server's user get an answer even if the server's
-setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allow the word.`,
+With admin rights, as root on a server's machine or as the super user, you get an answer even
+if the setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does not allow the word.`,
 		Example:   "  zabkeeper word mntr\n  zabkeeper word srvr 10.0.0.1:2181,10.0.0.2:2181",
 		Args:      cobra.RangeArgs(1, 2),
 		ValidArgs: Words,
@@ -105,17 +106,17 @@ func ask(ctx context.Context, target *cluster.Cluster, server, word string) (str
 	switch {
 	case strings.HasPrefix(answer, word+refusal):
 		advice = "the server does not allow the word; add it to four_letter_words in its " +
-			"settings, or to 4lw.commands.whitelist in its zoo.cfg; or run this on its machine as root or as its user"
+			"settings, or to 4lw.commands.whitelist in its zoo.cfg; with admin rights, every word works"
 	case strings.HasPrefix(answer, refusalByRules):
-		advice = "the server has access rules, so the word needs admin rights; run this on its machine as root or as its user"
+		advice = "the server has access rules, so the word needs admin rights"
 	default:
 		return answer, nil
 	}
-	answer, err = asker.Operate(ctx, server, word)
-	if err != nil || answer == "" || strings.HasPrefix(answer, "refused: ") {
-		if target.LogsIn() {
-			advice += "; a word cannot carry the login in --auth"
-		}
+	answer, err = target.Operate(ctx, server, word)
+	if errors.Is(err, top.ErrNotOperator) {
+		advice += "; " + err.Error()
+	}
+	if err != nil {
 		return "", console.Exit(console.StatusFailed, errors.New(advice))
 	}
 	return answer, nil

@@ -31,7 +31,7 @@ const comparedFormat = "Compared with:  ZooKeeper's process %d\n"
 func newConfigCommand(env *cluster.Environment) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "config",
-		Short:   "Check a configuration",
+		Short:   "Check a configuration, or show the settings in force",
 		Example: "  zabkeeper config check --config server.toml",
 	}
 	var f server.Flags

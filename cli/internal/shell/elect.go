@@ -9,6 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
 // runElect requests an election through this machine's server, this session's server, or else the first server that
@@ -19,7 +20,13 @@ func runElect(ctx context.Context, sh *shell, in *input) (result, error) {
 		return result{}, err
 	}
 	to := serverzero.Internal(uint32(in.int("to")), server.HasZero && in.flags.Changed("to"))
-	text, err := sh.cluster.Asker().Elect(ctx, server, to)
+	text, err := sh.cluster.Asker().Elect(ctx, sh.cluster.Operate, server, to)
+	if errors.Is(err, top.ErrNotOperator) { // typically in a script that begins with 'start', another name for this command
+		return result{}, fmt.Errorf("%s: servers elect a leader by themselves, so start is not needed; as for forcing an election, %w", server.Address, err)
+	}
+	if refusal, refused := errors.AsType[*top.RefusedError](err); refused {
+		return result{}, fmt.Errorf("%s: %s", server.Address, serverzero.Reword(refusal.Error(), server.HasZero))
+	}
 	if err != nil {
 		return result{}, fmt.Errorf("%s: %w", server.Address, err)
 	}

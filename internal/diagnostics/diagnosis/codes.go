@@ -46,6 +46,7 @@ const (
 	RulesDiffer        Code = "rules_differ"
 	RequirementsDiffer Code = "requirements_differ"
 	LoginsDiffer       Code = "logins_differ"
+	SettingsDiffer     Code = "settings_differ"
 	ClockDiffers       Code = "clock_differs"
 	ReplacedRuns       Code = "replaced_runs"
 	TableOutdated      Code = "table_outdated"
@@ -195,6 +196,8 @@ var Catalogue = []Entry{
 		"Shrink the znode, or delete children that are not needed. Or raise jute.maxbuffer on the clients and frame_bytes_max on the servers."},
 	{ReapingBehind, Notice, "memory-runs-out", "The removal of empty containers and expired TTL znodes is behind.",
 		"If this lasts, raise reap_max on all servers, or znode.container.maxPerMinute in a zoo.cfg."},
+	{SettingsDiffer, Notice, "the-access-rules-differ", "The servers have different rules or limits, so a request may work at one and fail at another.",
+		"Unless that is intended, give all servers the same values, and restart them one at a time. 'zabkeeper config show' compares all settings."},
 	{SessionsExpired, Notice, "a-session-has-expired", "Sessions have expired.",
 		"Search the servers' logs for 'session expired', which names each client."},
 }

@@ -25,6 +25,8 @@ type Self struct {
 	Figures *Figures `json:"figures,omitempty"`
 	// Limits are zero before 0.9.0.
 	Limits Limits `json:"limits,omitzero"`
+	// Settings has the rules and limits on which all servers should agree, by key.
+	Settings map[string]string `json:"settings,omitempty"`
 	// Untested is set in a reply to "roll" if no write occurred during the check, so that the voters' disks were not
 	// tested.
 	Untested bool `json:"untested,omitempty"`

@@ -50,6 +50,7 @@ func Diagnose(servers []Server) Verdict {
 	findings = append(findings, splitClusterFindings(servers)...)
 	findings = append(findings, accessRuleFindings(withGuests(servers, leader))...)
 	findings = append(findings, requirementFindings(withGuests(servers, leader))...)
+	findings = append(findings, settingFindings(withGuests(servers, leader))...)
 	findings = append(findings, loginFindings(servers)...)
 	findings = append(findings, clockFindings(servers)...)
 	for i := range servers {

@@ -98,19 +98,26 @@ func (r *Rules) Fingerprint() string {
 	return r.fingerprint
 }
 
+// Text returns all that the rules say, including the hashes of passwords. Equivalent orders of the rules and members give the same text.
+func (r *Rules) Text() string {
+	return string(describe(r.list, func(id Identity) string { return id.Scheme + ":" + id.ID }))
+}
+
 func fingerprint(sorted []Rule) string {
-	var text []byte
-	for _, rule := range sorted {
-		text = fmt.Appendf(text, "%q %q %q %t\n", rule.Path, publicNames(rule.Write), publicNames(rule.Read), rule.Trial)
-	}
-	sum := sha256.Sum256(text)
+	sum := sha256.Sum256(describe(sorted, Identity.Public))
 	return fmt.Sprintf("%x", sum[:6])
 }
 
-func publicNames(members []Member) (names []string) {
-	for _, m := range members {
-		names = append(names, m.Public())
+func describe(sorted []Rule, name func(Identity) string) (text []byte) {
+	names := func(members []Member) (all []string) {
+		for _, m := range members {
+			all = append(all, name(m.Identity))
+		}
+		slices.Sort(all)
+		return all
 	}
-	slices.Sort(names)
-	return names
+	for _, rule := range sorted {
+		text = fmt.Appendf(text, "%q %q %q %t\n", rule.Path, names(rule.Write), names(rule.Read), rule.Trial)
+	}
+	return text
 }

@@ -1,5 +1,5 @@
 // Package topserver is the servers' side of 'zabkeeper top' and 'zabkeeper trace'. It measures what the clients of a cluster
-// do, ends sessions, throttles clients, and fetches the messages that the servers have recorded.
+// do, ends sessions, throttles clients, fetches the messages that the servers have recorded, and compares their settings.
 //
 // Package top has the requests and answers. The Server that gets a request asks the other members, and answers for the
 // cluster.

@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/internal/settings/inforce"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/internal/state"
@@ -31,7 +32,11 @@ type Options struct {
 	Clients *clients.Service
 	// Ask is peer.Transport.Ask.
 	Ask func(ctx context.Context, to zxid.ServerID, question []byte) ([]byte, error)
-	Log zerolog.Logger
+	// Command carries out an operator's command for a client.
+	Command func(c *clients.Conn, line string) string
+	// InForce returns the settings in force; nil if the server has no file of settings.
+	InForce func() []inforce.Setting
+	Log     zerolog.Logger
 }
 
 // Server answers requests on one server.
@@ -53,6 +58,7 @@ type peerRequest struct {
 	Also     []string    `json:"also,omitempty"` // subtrees that a report must count
 	Operator tree.Client `json:"operator,omitzero"`
 	Digest   string      `json:"digest,omitempty"` // the digest of a new token, for OpToken
+	Nonce    string      `json:"nonce,omitempty"`  // for OpSettings; see inforce.Seal
 }
 
 // Operate handles the text that a client has sent after Command, and returns the reply. ctx ends when the server stops.
@@ -70,10 +76,7 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*to
 	malformed := json.Unmarshal([]byte(line), &q.Request)
 	login := cmp.Or(q.Login, &top.Login{})
 	if err := c.Operator(login.Scheme, []byte(login.Credentials), q.Quiet); err != nil {
-		if q.Op == top.OpTrace {
-			return nil, top.Refused("only operators may trace the servers: "+err.Error(), top.ErrNotOperator)
-		}
-		return nil, fmt.Errorf("%w: %w", top.ErrNotOperator, err)
+		return nil, notOperator(q.Op, c, err)
 	}
 	if malformed != nil {
 		return nil, errors.New("the request is not valid JSON")
@@ -86,6 +89,9 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*to
 	isCheck := q.Op == top.OpCheck || q.Op == top.OpTrace && q.Trace == nil
 	if err := q.Check(); err != nil || isCheck {
 		return &top.Answer{}, err
+	}
+	if q.Op == top.OpCommand {
+		return &top.Answer{Reply: s.Command(c, q.Target)}, nil
 	}
 	q.Login = nil // secrets stay on this server
 	q.Token = ""
@@ -106,6 +112,8 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*to
 		return s.end(ctx, &q, others)
 	case top.OpTrace:
 		return s.trace(ctx, &q, others), nil
+	case top.OpSettings:
+		return s.compareSettings(ctx, &q, others), nil
 	default:
 	}
 	own := s.timeOwnReply(func() *top.Answer { return s.doOwnPart(ctx, &q) })
@@ -115,6 +123,20 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*to
 		return nil, notFound("%q is not slowed; 'zabkeeper top' lists what is", q.Target)
 	}
 	return a, nil
+}
+
+// notOperator returns the refusal for a client without admin rights.
+func notOperator(op top.Op, c *clients.Conn, cause error) error {
+	switch op {
+	case top.OpTrace:
+		return top.Refused("only operators may trace the servers: "+cause.Error(), top.ErrNotOperator)
+	case top.OpSettings:
+		return top.Refused("only operators may see the settings: "+cause.Error(), top.ErrNotOperator)
+	case top.OpCommand: // with the address, because NAT may have changed it
+		return top.Refused(fmt.Sprintf("this client at %s has no admin rights: %v", c.Client().Address, cause), top.ErrNotOperator)
+	default:
+		return fmt.Errorf("%w: %w", top.ErrNotOperator, cause)
+	}
 }
 
 func (s *Server) busyError(err error) error {
@@ -167,6 +189,8 @@ func (s *Server) doOwnPart(ctx context.Context, q *peerRequest) *top.Answer {
 		return s.slow(q)
 	case top.OpToken:
 		return s.acceptToken(q)
+	case top.OpSettings:
+		return s.sealedSettings(q)
 	default:
 		return &top.Answer{Report: &top.Report{Slowed: s.slowed()}}
 	}

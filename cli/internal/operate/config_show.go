@@ -1,0 +1,83 @@
+package operate
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
+	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/settings/inforce"
+	"github.com/zabkeeper/zabkeeper/node/top"
+)
+
+// ConfigShow returns the command 'config show', whose parent belongs to package serve.
+func ConfigShow(env *cluster.Environment) *cobra.Command {
+	var output console.Format
+	c := &cobra.Command{
+		Use:   "show [HOST:PORT[,HOST:PORT...]]",
+		Short: "Print the settings in force on each server, and mark the differences",
+		Long: `Print the settings with which the members of a cluster run, including what reloads have
+applied. Those that differ come last, with a line for each value. The servers compare
+passwords and other secrets among themselves, and report only whether they differ.
+
+It needs admin rights at one server, which asks the others.
+
+Exit status: 0 if every member has answered, 1 if not.`,
+		Example: `  zabkeeper config show
+  zabkeeper config show 10.0.0.1:2181 | grep differs`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			target, err := env.Cluster.FindToOperate(cluster.Address(args))
+			if err != nil {
+				return err
+			}
+			answer, err := target.Top(c.Context(), top.Request{Op: top.OpSettings})
+			if err != nil {
+				return err
+			}
+			if output == console.Text {
+				_, err = fmt.Fprint(env.Stdout, describeSettings(answer.Settings))
+			} else {
+				err = output.Write(env.Stdout, map[string]any{"servers": answer.Servers, "settings": append([]inforce.Row{}, answer.Settings...)})
+			}
+			for _, s := range answer.Servers {
+				if s.Problem != "" {
+					err = errors.Join(err, fmt.Errorf("the settings of server %d are missing: %s", s.Number, wording.PrintableLine(s.Problem)))
+				}
+			}
+			return console.Failed(err)
+		},
+	}
+	output.AddTo(c)
+	env.Cluster.AddTo(c)
+	flagcheck.Declare(c, flagcheck.AddressAt(0))
+	return c
+}
+
+// describeSettings puts the differences last, where a terminal leaves them in view.
+func describeSettings(rows []inforce.Row) string {
+	var same, different strings.Builder
+	for _, row := range rows {
+		for _, v := range row.Values {
+			line := wording.PrintableLine(row.Key + " = " + v.Text)
+			if !row.Differs {
+				same.WriteString(line + "\n")
+				continue
+			}
+			var servers []string
+			for _, number := range v.Servers {
+				servers = append(servers, fmt.Sprint("server ", number))
+			}
+			fmt.Fprintf(&different, "%s  # differs: %s\n", line, strings.Join(servers, ", "))
+		}
+	}
+	if different.Len() > 0 {
+		same.WriteString("\n")
+	}
+	return same.String() + different.String()
+}

@@ -25,6 +25,9 @@ const replyBytesMax = 64 << 20
 // framePartBytes is how much of a frame is read at a time.
 const framePartBytes = 64 << 10
 
+// frameGrowth is how many bytes a frame may allocate for each one that has arrived. One step covers the largest znode.
+const frameGrowth = 32
+
 type connection struct {
 	nc           net.Conn
 	in           *bufio.Reader
@@ -190,14 +193,13 @@ func (c *Client) serve(conn *connection) error {
 	c.mu.Lock()
 	c.urgent, c.conn = c.initialRequests(), conn
 	c.mu.Unlock()
+	c.leaveUnlistedServer() // SetServers may have been called while this connection was opened
 	state := StateConnected
 	if conn.readOnly {
 		state = StateConnectedReadOnly
 	}
 	c.setState(state, conn.server, nil)
-	select {
-	case <-c.connected:
-	default:
+	if !c.hasConnected() {
 		close(c.connected)
 	}
 	broken := make(chan struct{})
@@ -264,8 +266,8 @@ func (c *Client) read(conn *connection) error {
 // protocol.
 var errFrameLength = fmt.Errorf("%w: frame length", ErrProtocol)
 
-// readFrame returns the payload of the next frame in newly allocated memory. It
-// never allocates much more than has arrived, whatever length the header claims.
+// readFrame returns the payload of the next frame in newly allocated memory. Whatever length the header claims, it allocates only in
+// proportion to what has arrived; see frameGrowth.
 func readFrame(in *bufio.Reader, limit int) ([]byte, error) {
 	return readFrameInParts(in, limit, func() {})
 }
@@ -285,14 +287,23 @@ func readFrameInParts(in *bufio.Reader, limit int, arrived func()) ([]byte, erro
 		_, err := io.ReadFull(in, body)
 		return body, err
 	}
-	var grown bytes.Buffer
-	for grown.Len() < n {
-		if _, err := io.CopyN(&grown, in, int64(min(n-grown.Len(), framePartBytes))); err != nil {
+	// The first part waits in the reader's own buffer, so that a frame of a usual size is allocated once.
+	if _, err := in.Peek(min(framePartBytes, in.Size())); err != nil {
+		return nil, err
+	}
+	var body []byte
+	for len(body) < n {
+		if len(body) == cap(body) {
+			body = append(make([]byte, 0, min(n, frameGrowth*max(len(body), framePartBytes))), body...)
+		}
+		end := min(len(body)+framePartBytes, cap(body))
+		if _, err := io.ReadFull(in, body[len(body):end]); err != nil {
 			return nil, err
 		}
+		body = body[:end]
 		arrived()
 	}
-	return grown.Bytes(), nil
+	return body, nil
 }
 
 // receive handles one frame from the server. After an error the connection is

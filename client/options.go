@@ -76,7 +76,7 @@ type Options struct {
 	// then creates the missing parents as EnsurePath does: they get DefaultACL instead of the znode's ACL, and stay if
 	// a later step fails. It changes nothing with zabkeeper.
 	StepwiseParents bool
-	// Logger receives the client's warnings, which are about outages and expired sessions. If it is nil, the warnings
+	// Logger receives the client's warnings, which are about outages, expiries and refused logins. If it is nil, the warnings
 	// go to slog's default logger, unless OnState is set. A warning about a mistake in the options goes to the default
 	// logger even if OnState is set.
 	Logger *slog.Logger

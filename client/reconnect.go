@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -24,7 +25,7 @@ func (c *Client) run() {
 	defer close(c.done)
 	defer c.stop()
 	disconnected, stopLogging := outage{since: time.Now()}, c.logOutage()
-	defer func() { stopLogging() }()
+	defer func() { stopLogging("") }()
 	var connectTimeouts connectTimeouts
 	for attempt, failures := 0, 0; ; attempt++ {
 		server, servers := c.nextServer(attempt), len(c.servers.all())
@@ -32,7 +33,7 @@ func (c *Client) run() {
 		conn, err := c.connect(server, limit)
 		connectTimeouts.record(time.Since(started), limit, err, servers)
 		if err == nil {
-			stopLogging()
+			stopLogging(server)
 			err = c.serve(conn)
 			disconnected, stopLogging = outage{since: time.Now()}, c.logOutage()
 			switch {
@@ -125,8 +126,20 @@ func (c *Client) endIfFinal(server string, err error) bool {
 	if expired && c.opt.Logger != nil {
 		c.warn("the ZooKeeper session expired; the client has ended", "session", formatSession(c.SessionID()))
 	}
+	if errors.Is(final, ErrAuthFailed) && c.hasConnected() { // before that, Dial returns the refusal
+		c.warn("a ZooKeeper server refused the login; the client has ended", "reason", errortext.InWords(cmp.Or(err, final)))
+	}
 	c.setState(finalState(final), server, err)
 	return true
+}
+
+func (c *Client) hasConnected() bool {
+	select {
+	case <-c.connected:
+		return true
+	default:
+		return false
+	}
 }
 
 func finalState(err error) State {

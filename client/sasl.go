@@ -84,7 +84,8 @@ func (c *Client) logInAgain(conn *connection) error {
 			c.final = ErrAuthFailed
 			c.mu.Unlock()
 		}
-		if err == error(ErrAuthFailed) { //nolint:errorlint // only the bare code is the server's refusal
+		// Only a bare code is the server's refusal. A server that requires logins sends the second one.
+		if err == error(ErrAuthFailed) || err == error(ErrAuthRequired) { //nolint:errorlint // see above
 			err = fmt.Errorf("%w; check the user name and the password", errortext.InWords(err))
 		}
 		return fmt.Errorf("login of %q: %w", logins[i].User, errortext.InWords(err))

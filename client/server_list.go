@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -11,7 +12,44 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
-// serverList has the servers that a client tries. It changes only if it comes from SRV records.
+// SetServers replaces the servers that the client tries, as after a change of the cluster's members. It takes what Options.Servers
+// takes, but cannot change the chroot. The servers must belong to the same cluster; the session then stays, with its ephemeral
+// znodes and watches.
+//
+// If the client's current server is not among them, the client moves at once. As with any lost connection, a write that is in flight
+// then fails with ErrConnectionLoss. A client of dns-srv:// follows those records by itself, and takes no list.
+func (c *Client) SetServers(servers ...string) error {
+	o := Options{Servers: servers, Chroot: c.opt.Chroot}
+	if !c.servers.prefetch { // only the program's own dialer takes other names than HOST:PORT
+		o.Dialer = c.opt.Dialer
+	}
+	if len(servers) == 0 || slices.Contains(servers, "") {
+		return fmt.Errorf("%w: no servers, or an empty address", ErrOptions)
+	}
+	switch err := o.splitServers(); {
+	case err != nil:
+		return err
+	case o.Chroot != c.opt.Chroot:
+		return fmt.Errorf("%w: a client cannot change its chroot to %s; dial a new one", ErrOptions, o.Chroot)
+	case c.servers.find != nil || isService(o.Servers[0]):
+		return fmt.Errorf("%w: a client cannot change from or to dns-srv://; change the records, or dial a new client", ErrOptions)
+	}
+	c.servers.set(o.Servers)
+	c.leaveUnlistedServer()
+	return nil
+}
+
+// leaveUnlistedServer ends the current connection if its server is not in the list.
+func (c *Client) leaveUnlistedServer() {
+	c.mu.Lock()
+	conn := c.conn
+	c.mu.Unlock()
+	if conn != nil && !slices.Contains(c.servers.all(), conn.server) {
+		hangUp(conn.nc)
+	}
+}
+
+// serverList has the servers that a client tries. SetServers or a change of the SRV records replaces them.
 type serverList struct {
 	// find returns the targets of the SRV records. It is nil for a fixed list.
 	find     func(context.Context) ([]string, error)

@@ -5,7 +5,8 @@
 //
 //	address := embedded.Start(t)
 //
-// StartCluster starts several servers. A test can then stop some of them, and expire sessions on demand.
+// StartCluster starts several servers. A test can then stop some of them, and expire sessions on demand. A clienttest.Link
+// cuts one client off. Inside a bubble of testing/synctest, use the server of package clienttest instead.
 //
 // Tests in other languages start 'zabkeeper serve --ephemeral', which prints its address.
 package embedded
@@ -55,6 +56,9 @@ type Server struct{ node *node.Node }
 
 // New starts a server and waits until it serves clients.
 func New(o Options) (*Server, error) {
+	if inBubble() {
+		return nil, errBubble
+	}
 	var disk vfs.FS = vfs.OS{}
 	if o.Dir == "" {
 		disk = vfs.NewMemory()
@@ -79,6 +83,15 @@ func New(o Options) (*Server, error) {
 		}
 	}
 	return s, nil
+}
+
+var errBubble = errors.New("an embedded server cannot run inside synctest, because its sockets would stop the fake clock; " +
+	"use the server of package client/clienttest there")
+
+// inBubble reports whether the caller runs under testing/synctest, whose fake clock has no monotonic reading.
+func inBubble() bool {
+	now := time.Now()
+	return now == now.Round(0) //nolint:staticcheck // Equal would ignore the monotonic reading
 }
 
 // stablePath returns a path that still leads to dir after the program has changed its working directory. That matters

@@ -8,4 +8,6 @@
 //
 // Server.Dial is an Options.Dialer over in-memory pipes, so a whole test can run in
 // a testing/synctest bubble. Server.Listen serves real sockets.
+//
+// A Link cuts one client off from this server, or from a real one.
 package clienttest

@@ -149,6 +149,18 @@ func (s *Server) Expire() {
 	s.drop()
 }
 
+// ExpireSession expires one session, and closes its connection. The argument is Client.SessionID.
+func (s *Server) ExpireSession(session int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.apply(&tree.Transaction{Op: tree.OpCloseSession, Session: uint64(session)})
+	for _, c := range s.conns {
+		if c.reader.Session == uint64(session) {
+			_ = c.nc.Close()
+		}
+	}
+}
+
 // Decide sets the function that chooses an Action for every request. With nil the
 // server answers all of them.
 func (s *Server) Decide(f func(Request) Action) {

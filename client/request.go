@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/sendorder"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -108,6 +109,7 @@ func (c *Client) submit(ctx context.Context, req *request) error {
 		<-c.slots
 		return err
 	}
+	sendorder.Queued(ctx)
 	select {
 	case <-req.done:
 	case <-ctx.Done():

@@ -135,6 +135,7 @@ var allowedImports = map[string][]string{
 		"internal/network/localauth",
 		"internal/network/resolver",
 		"internal/parallel",
+		"internal/protocol/sendorder",
 		"internal/protocol/watchreplay",
 		"internal/security/sasl",
 		"internal/settings/connectstring",

@@ -17,7 +17,7 @@ func aclCommands() []*command {
 	return []*command{
 		{name: "getAcl", args: "PATH", short: "Print a znode's ACL: who may do what",
 			examples: []string{"/app"},
-			minArgs:  1, maxArgs: 1, paths: 1, flags: statFlag, topLevel: true, run: runGetACL,
+			minArgs:  1, maxArgs: 1, paths: 1, flags: statFlag, topLevel: true, readsAhead: true, run: runGetACL,
 			long: "For a whole subtree, use 'zabkeeper export PATH', which leaves out ephemeral znodes.\n" +
 				"A line without \"acl\" is a znode that is open to everyone, as is world:anyone:cdrwa."},
 		{name: "setAcl", args: "PATH SCHEME:ID:PERMS[,...]", short: "Set a znode's ACL: who may do what",

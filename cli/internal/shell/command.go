@@ -31,6 +31,7 @@ type command struct {
 	restOfLine       bool // the last argument is the rest of the line, with its spaces and quotation marks
 	offline          bool // works without a session
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
+	readsAhead       bool // a script may run it before its turn, so it must not use the shell's state; see plainRead
 	noTimeout        bool // --timeout limits each reply, but not the whole command
 	cleansUp         bool // the first signal only cancels its context, so that it can clean up
 	topLevel         bool // also a command of zabkeeper itself

@@ -47,6 +47,7 @@ func (sh *shell) printEvents(events <-chan client.Event) {
 	if events == nil {
 		return
 	}
+	sh.hasWatched = true
 	show := sh.printWatches
 	sh.eventPrinters.Go(func() {
 		for e := range events {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/pflag"
 
@@ -27,11 +28,19 @@ func sections() []section {
 	}
 }
 
-func commands() (all []*command) {
-	for _, s := range sections() {
-		all = append(all, s.commands...)
-	}
-	return all
+// table has all commands. It is no sync.OnceValue, because the command 'help' refers to it, which would be a cycle of initialization.
+var table struct {
+	once sync.Once
+	all  []*command
+}
+
+func commands() []*command {
+	table.once.Do(func() {
+		for _, s := range sections() {
+			table.all = append(table.all, s.commands...)
+		}
+	})
+	return table.all
 }
 
 func commandNamed(name string) *command {

@@ -22,7 +22,7 @@ func readCommands() []*command {
 	return []*command{
 		{name: "get", args: "PATH", short: "Print a znode's data",
 			examples: []string{"/app/config", "--if-exists /app/config"},
-			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, run: runGet,
+			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, readsAhead: true, run: runGet,
 			long:      "A newline follows the data. 'read' prints the data as it is.",
 			flagRules: []flagcheck.Rule{flagcheck.When("with JSON or YAML", (*flagcheck.Line).IsStructured).Ignores("base64 hex"), flagcheck.With("hex").Ignores("base64")},
 			flags: func(f *pflag.FlagSet) {
@@ -40,16 +40,16 @@ func readCommands() []*command {
 			long: "Operators also see the client that owns an ephemeral znode.\nA TTL is not shown; 'zabkeeper backup show' reads it from a server's data directory.\n\n" +
 				"Exit status: 0 if the znode exists, 1 if it is missing, 3 if no server could be reached,\n" +
 				"4 if you may not read it, or the answer is unknown for another reason.",
-			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, run: runStat, flags: func(f *pflag.FlagSet) {
+			minArgs: 1, maxArgs: 1, paths: 1, topLevel: true, readsAhead: true, run: runStat, flags: func(f *pflag.FlagSet) {
 				watchFlag(f)
 				linearizableFlag(f)
 			}},
 		{name: "read", args: "PATH", short: "Print a znode's data without adding a newline",
 			examples: []string{"/app/config"},
-			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, run: runRead},
+			minArgs:  1, maxArgs: 1, paths: 1, topLevel: true, readsAhead: true, run: runRead},
 		{name: "getAllChildrenNumber", args: "PATH", short: "Count the znodes below a znode",
 			examples: []string{"/app"},
-			minArgs:  1, maxArgs: 1, paths: 1, run: runCount},
+			minArgs:  1, maxArgs: 1, paths: 1, readsAhead: true, run: runCount},
 		{name: "getEphemerals", args: "[PATH]", short: "List this session's ephemeral znodes",
 			examples: []string{"/members"},
 			maxArgs:  1, paths: 1, run: runEphemerals},

@@ -40,12 +40,15 @@ func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 		defer signal.Stop(interrupts)
 	}
 	lines := scanLines(scriptReader{in})
+	defer sh.ahead.stop()
 	at := scriptPosition{line: 1}
 	nonsense, hasCommand := 0, false
 	for ; !sh.quit && lines.Scan(); at.line++ {
 		if len(interrupts) > 0 {
 			return console.Exit(console.StatusFailed, at.stopped(errInterrupted, noEffect))
 		}
+		sh.startReads(ctx, at.line, lines.Text(), lines.following)
+		sh.early = sh.ahead.take(at.line)
 		err := sh.execute(ctx, lines.Text())
 		if status, reason := sh.reasonToStop(lines.Text(), err); reason != nil {
 			return console.Exit(status, at.stopped(reason, effectOf(err)))
@@ -72,18 +75,30 @@ func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 	return nil
 }
 
+// lineScanner is a scanner of lines that also shows what has arrived after the current one.
+type lineScanner struct {
+	*bufio.Scanner
+	following []byte // valid until the next Scan
+}
+
+// scriptBufferBytes is how much of a script is read at once, if that much has arrived.
+const scriptBufferBytes = 64 << 10
+
 // scanLines splits a script or the input of a multi. If it has no newline at all, carriage returns end its lines;
 // its first command would otherwise take all the others as its data. In any other input, a lone one is data.
-func scanLines(in io.Reader) *bufio.Scanner {
-	lines := bufio.NewScanner(textfile.NewReader(in))
-	lines.Buffer(nil, lineBytesMax)
+func scanLines(in io.Reader) *lineScanner {
+	lines := &lineScanner{Scanner: bufio.NewScanner(textfile.NewReader(in))}
+	lines.Buffer(make([]byte, scriptBufferBytes), lineBytesMax)
 	hasNewline := false
 	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 		hasNewline = hasNewline || bytes.ContainsRune(data, '\n')
 		if end := bytes.IndexByte(data, '\r'); atEOF && !hasNewline && end >= 0 {
+			lines.following = nil
 			return end + 1, data[:end], nil
 		}
-		return bufio.ScanLines(data, atEOF)
+		advance, line, err := bufio.ScanLines(data, atEOF)
+		lines.following = data[advance:]
+		return advance, line, err
 	})
 	return lines
 }

@@ -58,6 +58,9 @@ type shell struct {
 	parentACLs    parentACLs
 	prompt        *prompt // nil unless interactive
 	printWatches  bool
+	hasWatched    bool // a command has set a watch
+	ahead         earlyReads
+	early         *earlyRead // the current line's; nil if it was not read ahead
 	history       history
 	eventPrinters sync.WaitGroup
 	interrupts    chan os.Signal // a Ctrl-C stays in this channel; nothing receives from it
@@ -207,8 +210,7 @@ func (sh *shell) disconnect() {
 
 // execute runs one line and prints the result or the error, which it also returns.
 func (sh *shell) execute(ctx context.Context, line string) error {
-	line = strings.TrimRight(strings.TrimLeft(line, " \t"), "\r\n")
-	if strings.TrimSpace(line) == "" || line[0] == '#' {
+	if line = commandLine(line); line == "" {
 		return nil
 	}
 	if sh.mode == script {
@@ -290,12 +292,8 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 		ctx, release = sh.postponeSignals(ctx)
 		defer release()
 	}
-	var res result
 	sh.unreadable = wording.Paths{}
-	err = sh.interruptible(ctx, limit, func(ctx context.Context) (err error) {
-		res, err = c.run(ctx, sh, in)
-		return err
-	})
+	res, err := sh.runCommand(ctx, c, in, limit)
 	sh.parentACLs.forgetChanged(c, in)
 	if c.cleansUp && errors.Is(err, context.Canceled) {
 		err = &interruptedError{err}

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// requestBufferBytes is the size of the buffer for a client's bytes.
-	requestBufferBytes = 8 << 10
+	// shortRepliesBytes is how many bytes of replies a client takes without a delay.
+	shortRepliesBytes = 8 << 10
 	// stallTime is how long a write of replies to the client may block before the client counts as not reading.
 	stallTime = 100 * time.Millisecond
 	// lingerTime is how long one side has to finish sending or receiving after the other side has closed.
@@ -141,13 +141,16 @@ func (c *mover) end() {
 // relayRequests forwards the client's requests until the client hangs up. After that, the client still gets its
 // outstanding replies, but the connection no longer moves.
 func (c *mover) relayRequests() {
-	buf := make([]byte, requestBufferBytes)
-	var rest []byte
+	var buffer socket.ReadBuffer
+	defer buffer.Release()
+	var rest []byte // less than a request's header
 	var err error
-	for err == nil {
+	for filled := 0; err == nil; {
+		space := buffer.Next(filled)
 		var n int
-		n, err = c.client.Read(buf[len(rest):])
-		rest = buf[:copy(buf, c.forward(buf[:len(rest)+n]))]
+		n, err = c.client.Read(space[copy(space, rest):])
+		filled = len(rest) + n
+		rest = append(rest[:0], c.forward(space[:filled])...)
 	}
 	c.mu.Lock()
 	c.ended = true
@@ -274,7 +277,7 @@ func (c *mover) relayReplies(r *relay, s *backend) (conntrack.Reason, error) {
 		}
 		// Start the return to the first server only if this batch of replies is short, because the move cannot begin
 		// until the client has read the batch.
-		if recalled && len(replies) <= requestBufferBytes {
+		if recalled && len(replies) <= shortRepliesBytes {
 			c.returnIfAtRest()
 		}
 		if len(replies) > 0 {

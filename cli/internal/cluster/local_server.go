@@ -119,6 +119,9 @@ func (s *ownServer) mayListenAtLocalhost(listening []netip.Addr) bool {
 // readOwnServer returns the server that a settings file describes. It returns false if the file is missing, cannot be
 // read, or would start no server.
 func readOwnServer(settings string) (ownServer, bool) {
+	if _, err := os.Stat(settings); err != nil { // Resolve would notice only after it has decoded the defaults
+		return ownServer{}, false
+	}
 	flags := server.Flags{Settings: settings}
 	if _, err := os.Stat(chartCertificates); err == nil && settings == InstalledSettings {
 		flags.TLS = chartCertificates

@@ -14,7 +14,16 @@ import (
 )
 
 // Listening returns the addresses at which programs of this machine listen on a TCP port. On systems other than Linux it finds none.
-func Listening(port uint16) (all []netip.Addr) {
+func Listening(port uint16) []netip.Addr {
+	all, answered := askListening(port)
+	if !answered {
+		all = listeningInTables(port)
+	}
+	slices.SortFunc(all, netip.Addr.Compare)
+	return slices.Compact(all)
+}
+
+func listeningInTables(port uint16) (all []netip.Addr) {
 	for _, name := range kernelTables {
 		table, err := os.Open(name)
 		if err != nil {
@@ -23,8 +32,7 @@ func Listening(port uint16) (all []netip.Addr) {
 		all = append(all, listeningIn(table, port)...)
 		_ = table.Close() // it was only read
 	}
-	slices.SortFunc(all, netip.Addr.Compare)
-	return slices.Compact(all)
+	return all
 }
 
 // ProcessListens reports whether a process listens on a TCP port. That is known only on Linux, and only to users who may

@@ -26,3 +26,19 @@ func TestListening(t *testing.T) {
 		t.Errorf("got %v after the listener was closed", got)
 	}
 }
+
+func TestKernelAndTablesNameTheSameListeners(t *testing.T) {
+	for _, address := range []string{"127.0.0.1:0", ":0"} {
+		l, err := net.Listen("tcp", address)
+		require.NoError(t, err)
+		port := netip.MustParseAddrPort(l.Addr().String()).Port()
+		asked, answered := askListening(port)
+		inTables := listeningInTables(port)
+		require.NoError(t, l.Close())
+		if !answered {
+			t.Skip("this kernel has no sock_diag")
+		}
+		require.NotEmpty(t, asked)
+		require.ElementsMatch(t, inTables, asked)
+	}
+}

@@ -1,6 +1,7 @@
 package socket
 
 import (
+	"errors"
 	"io"
 	"net"
 	"sync"
@@ -10,39 +11,39 @@ import (
 // lingerTime is how long the last reply may take after the client has closed its side.
 const lingerTime = 10 * time.Second
 
-// relayBytes is the size of the buffer for each direction. Idle connections keep it.
-const relayBytes = 8 << 10
-
 // Relay copies bytes between a client and a server until the server hangs up, and closes both connections. If the
 // client closes its side first, it still gets the last reply. Relay calls onActivity whenever it has copied something.
 func Relay(client, server net.Conn, onActivity func()) {
 	var toServer sync.WaitGroup
 	toServer.Go(func() {
-		if _, err := copyAndNotify(server, client, onActivity); err != nil {
+		if err := copyAndNotify(server, client, onActivity); err != nil {
 			Abort(server)
 			return
 		}
 		_ = CloseWrite(server)
 		_ = server.SetReadDeadline(time.Now().Add(lingerTime))
 	})
-	_, _ = copyAndNotify(client, server, onActivity) // with or without an error, the connection is over
+	_ = copyAndNotify(client, server, onActivity) // with or without an error, the connection is over
 	Abort(server)
 	_ = client.Close()
 	toServer.Wait()
 }
 
-func copyAndNotify(to io.Writer, from io.Reader, onActivity func()) (int64, error) {
-	// The wrappers hide ReadFrom and WriteTo, so that io.CopyBuffer uses this buffer instead of allocating a larger
-	// one.
-	return io.CopyBuffer(notifyingWriter{to, onActivity}, struct{ io.Reader }{from}, make([]byte, relayBytes))
-}
-
-type notifyingWriter struct {
-	io.Writer
-	onActivity func()
-}
-
-func (n notifyingWriter) Write(p []byte) (int, error) {
-	n.onActivity()
-	return n.Writer.Write(p)
+func copyAndNotify(to io.Writer, from io.Reader, onActivity func()) (err error) {
+	var buffer ReadBuffer
+	defer buffer.Release()
+	for n := 0; err == nil; {
+		space := buffer.Next(n)
+		if n, err = from.Read(space); n == 0 {
+			continue
+		}
+		onActivity()
+		if _, err := to.Write(space[:n]); err != nil {
+			return err
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
 }

@@ -14,6 +14,8 @@ const (
 	requestsBytesMax = 4 << 20
 	// frameBytesMax is the length of the longest frame that a ledger holds.
 	frameBytesMax = 32 << 20
+	// growthBytesMax limits the room for bytes of a frame that have yet to arrive.
+	growthBytesMax = 1 << 20
 )
 
 // FromClient consumes bytes from the client, and returns how many it has consumed. The caller must offer the rest again
@@ -116,6 +118,10 @@ func (q *requests) add(b []byte) {
 		q.buf = slices.Delete(q.buf, 0, q.first)
 		q.sent -= q.first
 		q.first = 0
+	}
+	// Make room for the rest of a long frame at once, but not on the word of its header alone.
+	if len(q.buf)+len(b) > max(cap(q.buf), bufferBytes) {
+		q.buf = slices.Grow(q.buf, len(b)+min(q.missing, growthBytesMax))
 	}
 	q.buf = append(q.buf, b...)
 }

@@ -23,13 +23,11 @@ type snapshotWriter struct {
 	reservation int64 // the space that the log writer allocates for the file; 0 for none
 }
 
-// The writer works for a moment and then pauses several times as long, so that it hardly slows down reads and writes.
-// While no client writes, it pauses only as long as it has worked. It does not pause while a follower waits for the
-// snapshot, or while the tree's image for the snapshot takes too much memory.
+// The writer works for a moment and then pauses for as long, so that reads and writes get their turn. It does not pause while a
+// follower waits for the snapshot, or while the tree's image for the snapshot takes too much memory.
 const (
-	paceWork        = time.Millisecond
-	pacePauseFactor = 7 // a pause is this many times as long as the work before it
-	pacePauseMax    = 50 * time.Millisecond
+	paceWork     = time.Millisecond
+	pacePauseMax = 50 * time.Millisecond
 )
 
 // errStopping is the reason for abandoning a snapshot.
@@ -70,12 +68,9 @@ func (w *snapshotWriter) Step() worker.Next {
 	if w.worked < paceWork || w.urgent.Load() || s.Behind() {
 		return worker.Next{State: worker.Again}
 	}
-	pause := pacePauseFactor * w.worked
-	if w.e.log.isSealed.Load() {
-		pause = w.worked
-	}
+	pause := min(w.worked, pacePauseMax)
 	w.worked = 0
-	return worker.Next{State: worker.Parked, At: now + min(pause, pacePauseMax)}
+	return worker.Next{State: worker.Parked, At: now + pause}
 }
 
 func (w *snapshotWriter) releaseImage() {

@@ -23,6 +23,15 @@ type Step struct {
 // Grows reports whether the step's operation can enlarge the tree.
 func (s *Step) Grows() bool { return operationOf(s.Op).growth.bytesPerByte() > 0 }
 
+// IsCheck reports whether the step only tests a condition, and so writes nothing.
+func (s *Step) IsCheck() bool {
+	switch s.Op {
+	case wire.OpCheck, wire.OpCheckNotExists, wire.OpCheckCzxid, wire.OpKeeperCheckNotExists, wire.OpCheckStat:
+		return true
+	}
+	return false
+}
+
 // decode reads the record of an operation.
 func (s *Step) decode(r *wire.Reader, op wire.OpCode) {
 	*s = Step{Op: op}

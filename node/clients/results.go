@@ -9,7 +9,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/latency"
 	"github.com/zabkeeper/zabkeeper/node/internal/worker"
 	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -102,9 +101,7 @@ func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
 		return
 	}
 	for step := range txn.Steps {
-		switch step.Op {
-		case wire.OpCheck, wire.OpCheckNotExists, wire.OpCheckCzxid, wire.OpKeeperCheckNotExists, wire.OpCheckStat:
-		default:
+		if !step.IsCheck() {
 			s.batch.writtenBytes.Add(step.Path, len(step.Data))
 		}
 	}

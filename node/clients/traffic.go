@@ -55,8 +55,8 @@ func (s *Service) Latency() latency.Sum {
 	return l
 }
 
-// Activity returns an estimate of the traffic in the last seconds, with one entry for each sampled frame. The caller adds
-// them up.
+// Activity returns an estimate of the traffic in the last seconds, with one entry for each path of a sampled frame. The
+// caller adds them up.
 func (s *Service) Activity() []Activity { return s.sampler.Activity(s.host.Now()) }
 
 // LongMessages returns the latest requests and replies that were near or above their size limit. The argument is their

@@ -175,6 +175,12 @@ func (m *Monitor) selfFigures() *diagnosis.Figures {
 		ReadMs:   reads.Total.Seconds() * 1000,
 		WriteMs:  writes.Total.Seconds() * 1000,
 	}
+	f.Clients = new(0)
+	for _, c := range m.clients.Connections() {
+		if session, _ := c.Session(); session != 0 {
+			*f.Clients++
+		}
+	}
 	for _, usage := range m.clients.Memory() {
 		f.Memory = append(f.Memory, diagnosis.Memory{Part: usage.Part.String(), Bytes: usage.Bytes, Max: usage.Max})
 	}

@@ -157,6 +157,11 @@ type Answer struct {
 	Count   int           `json:"count,omitempty"` // sessions ended, connections throttled, or servers that stopped throttling
 	Token   string        `json:"token,omitempty"` // the result of OpToken
 
+	// Only servers send these to each other. Partial says that Report lacks some of the sender's rows. Recounted has its
+	// figures for the rows that were then requested, in the order of Columns.
+	Partial   bool                    `json:"partial,omitempty"`
+	Recounted [][len(Columns)]float64 `json:"recounted,omitempty"`
+
 	Trace []tracing.Batch `json:"trace,omitempty"` // the result of OpTrace, with a batch for each member
 
 	Reply    string            `json:"reply,omitempty"`    // the result of OpCommand

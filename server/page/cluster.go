@@ -73,7 +73,9 @@ func describeServer(d *diagnosis.Server) server {
 	if d.Member != nil {
 		s.Voter = !d.Member.Observer
 	}
-	if d.Answered() {
+	if s.Figures != nil && s.Figures.Clients != nil {
+		s.Connected = s.Figures.Clients
+	} else if d.Answered() {
 		s.Connected = new(max(d.Connections-1, 0)) // not counting the connection of this request
 	}
 	s.Why = cmp.Or(d.Unreached, s.Why)

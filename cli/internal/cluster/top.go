@@ -25,7 +25,7 @@ func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 		return nil, err
 	}
 	// The server handles the request in several steps, and each of them may take the request's whole timeout.
-	steps := time.Duration(5)
+	steps := time.Duration(6)
 	if r.Op == top.OpEnd {
 		steps += top.EndTimeouts
 	}

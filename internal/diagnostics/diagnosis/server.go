@@ -71,6 +71,8 @@ type Figures struct {
 	ReadMs    float64  `json:"read_ms"` // the time of all reads together
 	WriteMs   float64  `json:"write_ms"`
 	Memory    []Memory `json:"memory"`
+	// Clients counts the connections that have a session, which probes do not; nil before 0.18.0.
+	Clients *int `json:"clients,omitempty"`
 }
 
 // Memory is the memory of the tree, the watches or the sessions.

@@ -2,6 +2,7 @@ package topserver
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/node/replica"
@@ -18,29 +19,51 @@ func (s *Server) report(ctx context.Context, q *peerRequest, others []member) (*
 		return nil, s.busyError(err)
 	}
 	parts := s.askAll(ctx, others, q)
-	covers := func(id zxid.ServerID) bool {
-		return !slices.ContainsFunc(parts, func(p serverReply) bool { return p.Number == uint32(id) && p.Report != nil })
+	replied := map[zxid.ServerID]bool{}
+	for _, p := range parts {
+		replied[zxid.ServerID(p.Number)] = p.Report != nil
 	}
+	covers := func(id zxid.ServerID) bool { return !replied[id] }
 	own := s.timeOwnReply(func() *top.Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*overfetch) })
 	parts = append(parts, own)
-	r := &top.Report{Slowed: []top.Slowed{}}
-	sessions, addresses, subtrees := table{}, table{}, table{}
+	candidates := s.addUp(q, parts, own.Problem == "", min(q.Query.Limit*overfetch, recountRowsMax))
+	for _, row := range slices.Concat(candidates.Clients, candidates.Addresses, candidates.Subtrees) {
+		q.Recount = append(q.Recount, idOf(keyOf(&row)))
+	}
+	s.recount(ctx, q, candidates, parts, others, covers)
+	r := s.addUp(q, parts, parts[len(parts)-1].Problem == "", q.Query.Limit)
 	for i, p := range parts {
 		if p.Report != nil {
-			sessions.addAll(p.Report.Clients)
-			addresses.addAll(p.Report.Addresses)
-			subtrees.addAll(p.Report.Subtrees)
-			addUsage(&r.Total, &p.Report.Total)
 			r.PauseMs = max(r.PauseMs, p.Report.PauseMs)
 			addSlowed(r, p.Report.Slowed)
 			round(&p.Report.Total)
 			parts[i].Usage = &p.Report.Total
 		}
 	}
-	if own.Report == nil {
-		subtrees.add(&top.Row{Path: q.Query.Path}) // without sizes, because this server is too busy to read them
-	} else {
+	r.Servers = statesOf(parts)
+	return &top.Answer{Servers: r.Servers, Report: r}, nil
+}
+
+// addUp returns the sums over all servers, with at most this many rows in each table, not counting the query's path.
+// After a recount, it leaves out the other rows. A server that is too busy to count its clients must not read the sizes.
+func (s *Server) addUp(q *peerRequest, parts []serverReply, withSizes bool, limit int) *top.Report {
+	r := &top.Report{Slowed: []top.Slowed{}}
+	sessions, addresses, subtrees := table{}, table{}, table{}
+	for _, p := range parts {
+		if p.Report != nil {
+			sessions.addAll(p.Report.Clients)
+			addresses.addAll(p.Report.Addresses)
+			subtrees.addAll(p.Report.Subtrees)
+			addUsage(&r.Total, &p.Report.Total)
+		}
+	}
+	subtrees.add(&top.Row{Path: q.Query.Path})
+	if withSizes {
 		s.addSizes(q, subtrees, &r.Total)
+	}
+	recounted := newRowSet(q.Recount)
+	for _, t := range []table{sessions, addresses, subtrees} {
+		maps.DeleteFunc(t, func(key string, _ *top.Row) bool { return !recounted.admits(key) })
 	}
 	root := subtrees[q.Query.Path]
 	delete(subtrees, root.Path)
@@ -49,9 +72,9 @@ func (s *Server) report(ctx context.Context, q *peerRequest, others []member) (*
 	}
 	round(&root.Usage)
 	round(&r.Total)
-	r.Clients, r.Addresses = sessions.topRows(q.Query.Sort, q.Query.Limit), addresses.topRows(q.Query.Sort, q.Query.Limit)
-	r.Subtrees, r.Servers = append([]top.Row{*root}, subtrees.topRows(q.Query.Sort, q.Query.Limit)...), statesOf(parts)
-	return &top.Answer{Servers: r.Servers, Report: r}, nil
+	r.Clients, r.Addresses = sessions.topRows(q.Query.Sort, limit), addresses.topRows(q.Query.Sort, limit)
+	r.Subtrees = append([]top.Row{*root}, subtrees.topRows(q.Query.Sort, limit)...)
+	return r
 }
 
 // largestMax limits the large subtrees that a report includes regardless of their depth.
@@ -76,7 +99,6 @@ func (s *Server) largest(q top.Query) (paths []string) {
 // addSizes adds the number of znodes and the size of each subtree. It reads them from this server's tree alone, because
 // all servers have the same tree.
 func (s *Server) addSizes(q *peerRequest, subtrees table, total *top.Usage) {
-	subtrees.add(&top.Row{Path: q.Query.Path})
 	for _, path := range q.Also {
 		for depth := 0; path != "" && path != q.Query.Path; depth, path = depth+1, wire.Parent(path) {
 			if depth == 0 || depthBelow(path, q.Query.Path) <= q.Query.Depth {
@@ -103,7 +125,8 @@ func depthBelow(path, root string) (depth int) {
 // measureWithin calls measure, but returns nil if that does not finish within the request's timeout, for example
 // because the state stays locked.
 func (s *Server) measureWithin(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool) *measurement {
-	m, _ := runSerialized(ctx, q.Timeout(), s.measuring, func() *measurement { return s.measure(q.Query, q.Also, covers) })
+	request := *q // a measurement that is too late must not see later changes
+	m, _ := runSerialized(ctx, q.Timeout(), s.measuring, func() *measurement { return s.measure(&request, covers) })
 	return m
 }
 
@@ -111,12 +134,14 @@ func (s *Server) measureWithin(ctx context.Context, q *peerRequest, covers func(
 // Answer holds an error.
 func (m *measurement) answer(s *Server, limit int) *top.Answer {
 	if m == nil {
-		return &top.Answer{Error: "too busy to count its clients in time"}
+		return tooBusyToCount()
 	}
-	r := m.report(limit)
+	r, isPartial := m.report(limit)
 	r.Slowed = s.slowed()
-	return &top.Answer{Report: r}
+	return &top.Answer{Report: r, Partial: isPartial}
 }
+
+func tooBusyToCount() *top.Answer { return &top.Answer{Error: "too busy to count its clients in time"} }
 
 // addSlowed adds one server's throttled clients to a report.
 func addSlowed(r *top.Report, list []top.Slowed) {

@@ -30,20 +30,23 @@ type measurement struct {
 	s          *Server
 	query      top.Query
 	extraPaths []string // subtrees to count whatever their depth
+	only       rowSet   // if it is not empty, the tables get no other rows
 
 	total                         top.Usage
 	sessions, addresses, subtrees table
 	active                        map[uint64]*top.Row // sessions with traffic that are not in the tables yet
 	pause                         time.Duration
+	hasDropped                    bool // a table has reached its limit, so rows are missing or too low
 }
 
 // measure counts the traffic, watches and sessions of this server's clients. It also counts the sessions of the servers
 // that the function 'covers' selects, as far as the tree knows them.
-func (s *Server) measure(q top.Query, extraPaths []string, covers func(zxid.ServerID) bool) *measurement {
+func (s *Server) measure(q *peerRequest, covers func(zxid.ServerID) bool) *measurement {
 	m := &measurement{
 		s:          s,
-		query:      q,
-		extraPaths: extraPaths,
+		query:      q.Query,
+		extraPaths: q.Also,
+		only:       newRowSet(q.Recount),
 		sessions:   table{},
 		addresses:  table{},
 		subtrees:   table{},
@@ -58,7 +61,7 @@ func (s *Server) measure(q top.Query, extraPaths []string, covers func(zxid.Serv
 		s.State.Watches.Lock()
 		defer s.State.Watches.Unlock()
 		for path, watches := range st.Watches.SampleWatches(samplesMax) {
-			m.addPath(path, &top.Usage{Watches: watches})
+			m.addPath(path, &top.Usage{Watches: watches}, 0)
 		}
 	})
 	return m
@@ -70,15 +73,24 @@ func (m *measurement) traffic() {
 			continue
 		}
 		u := top.Usage{Requests: a.Requests, Writes: a.Writes, Bytes: a.Bytes}
-		m.addPath(a.Path, &u)
+		m.addPath(a.Path, &u, a.Counted)
 		r := m.active[a.Session]
 		if r == nil {
 			r = &top.Row{Server: uint32(m.s.ID)}
 			m.active[a.Session] = r
 		}
 		r.Address, r.Identities = a.Client.Address, a.Client.Identities
-		addUsage(&r.Usage, &u)
+		addUsage(&r.Usage, shareOf(m.query.Path, &u, a.Counted))
 	}
+}
+
+// shareOf returns the part of u that counts in a subtree. A multi counts there as one request, however many of the
+// subtree's znodes it writes; see clients.Activity.Counted.
+func shareOf(subtree string, u *top.Usage, counted int) *top.Usage {
+	if len(subtree) <= counted {
+		return &top.Usage{Bytes: u.Bytes}
+	}
+	return u
 }
 
 // session adds one session to the measurement. The caller holds the read lock of the replicated state.
@@ -104,7 +116,7 @@ func (m *measurement) session(st *replica.State, sess *session) {
 		r.Ephemerals = float64(count)
 		sampleEvery, before := st.Tree.EphemeralCount()/samplesMax+1, int(m.total.Ephemerals)
 		for path := range st.Tree.SampleEphemerals(sess.id, (before+count)/sampleEvery-before/sampleEvery, top.PathBytesMax) {
-			m.addPath(path, &top.Usage{Ephemerals: float64(sampleEvery)})
+			m.addPath(path, &top.Usage{Ephemerals: float64(sampleEvery)}, 0)
 		}
 	}
 	m.addSession(sess.id, r, sess.client.Address)
@@ -114,22 +126,31 @@ func (m *measurement) addSession(id uint64, r *top.Row, address string) {
 	m.pause += pausePerSession
 	addUsage(&m.total, &r.Usage)
 	r.Session = sessionText(id)
-	m.sessions.add(r)
-	m.sessions.prune(sessionRowsMax, m.query)
+	m.addClient(m.sessions, r, sessionRowsMax)
 	if address != "" {
-		m.addresses.add(&top.Row{Address: address, Usage: r.Usage})
-		m.addresses.prune(addressesMax, m.query)
+		m.addClient(m.addresses, &top.Row{Address: address, Usage: r.Usage}, addressesMax)
+	}
+}
+
+func (m *measurement) addClient(t table, r *top.Row, maxRows int) {
+	if !m.only.admits(keyOf(r)) {
+		return
+	}
+	t.add(r)
+	if len(t) >= maxRows {
+		t.prune(m.query)
+		m.hasDropped = true
 	}
 }
 
 // addPath counts u in the subtrees that contain path.
-func (m *measurement) addPath(path string, u *top.Usage) {
+func (m *measurement) addPath(path string, u *top.Usage, counted int) {
 	m.pause += pausePerSample
 	root := m.query.Path
 	if !zpath.Within(path, root) {
 		return
 	}
-	m.addSubtree(root, u)
+	m.addSubtree(root, shareOf(root, u, counted))
 	end := len(strings.TrimSuffix(root, "/"))
 	for depth := 0; depth < m.query.Depth && end+1 < len(path); depth++ {
 		name := path[end+1 : min(len(path), top.PathBytesMax+2)]
@@ -138,39 +159,50 @@ func (m *measurement) addPath(path string, u *top.Usage) {
 		if end > top.PathBytesMax {
 			return
 		}
-		m.addSubtree(path[:end], u)
+		m.addSubtree(path[:end], shareOf(path[:end], u, counted))
 	}
 	for _, deep := range m.extraPaths {
 		if len(deep) > end && deep != root && zpath.Within(path, deep) {
-			m.addSubtree(deep, u)
+			m.addSubtree(deep, shareOf(deep, u, counted))
 		}
 	}
 }
 
 func (m *measurement) addSubtree(path string, u *top.Usage) {
-	if r := m.subtrees[path]; r != nil {
+	switch r := m.subtrees[path]; {
+	case r != nil:
 		addUsage(&r.Usage, u)
-	} else if len(m.subtrees) < pathsMax {
+	case len(m.subtrees) >= pathsMax:
+		m.hasDropped = true
+	case m.only.admits(path):
 		m.subtrees.add(&top.Row{Path: strings.Clone(path), Usage: *u})
 	}
 }
 
-// report returns at most the given number of rows of each table. It always includes the query's path and extraPaths, so
-// that their sums over all servers are complete.
-func (m *measurement) report(limit int) *top.Report {
-	r := &top.Report{
+// report returns the top rows of each table, up to the given limit, and says whether it has left out any.
+func (m *measurement) report(limit int) (r *top.Report, isPartial bool) {
+	isPartial = m.hasDropped
+	rows := func(t table) []top.Row {
+		if len(t) <= limit {
+			return t.rows()
+		}
+		isPartial = true
+		return t.topRows(m.query.Sort, limit)
+	}
+	r = &top.Report{
 		Total:     m.total,
-		Clients:   m.sessions.topRows(m.query.Sort, limit),
-		Addresses: m.addresses.topRows(m.query.Sort, limit),
-		Subtrees:  m.subtrees.topRows(m.query.Sort, limit),
+		Clients:   rows(m.sessions),
+		Addresses: rows(m.addresses),
+		Subtrees:  rows(m.subtrees),
 		PauseMs:   m.pause.Milliseconds(),
 	}
+	// Servers before 0.18.0 ask for no recount, and rely on getting these rows.
 	for _, path := range append([]string{m.query.Path}, m.extraPaths...) {
 		if row := m.subtrees[path]; row != nil && !slices.ContainsFunc(r.Subtrees, func(r top.Row) bool { return r.Path == path }) {
 			r.Subtrees = append(r.Subtrees, *row)
 		}
 	}
-	return r
+	return r, isPartial
 }
 
 // session is a session, and its connection to this server.

@@ -55,7 +55,8 @@ func NewServer(o Options) *Server {
 // peerRequest is a Request between servers.
 type peerRequest struct {
 	top.Request
-	Also     []string    `json:"also,omitempty"` // subtrees that a report must count
+	Also     []string    `json:"also,omitempty"`    // subtrees that a report must count
+	Recount  []uint64    `json:"recount,omitempty"` // a report counts only the rows with these results of idOf
 	Operator tree.Client `json:"operator,omitzero"`
 	Digest   string      `json:"digest,omitempty"` // the digest of a new token, for OpToken
 	Nonce    string      `json:"nonce,omitempty"`  // for OpSettings; see inforce.Seal
@@ -168,6 +169,9 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 	}
 	q.Query = q.Query.WithDefaults()
 	m := s.measureWithin(ctx, &q, s.isSelf)
+	if len(q.Recount) > 0 {
+		return encode(m.recounted(q.Recount))
+	}
 	for limit := q.Query.Limit * overfetch; ; limit /= 2 {
 		if answer := encode(s.withRole(m.answer(s, limit))); len(answer) <= peer.LetterBytesMax || limit <= 1 {
 			return answer

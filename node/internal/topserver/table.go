@@ -85,11 +85,16 @@ func (t table) addAll(rows []top.Row) {
 	}
 }
 
-// prune reduces a table to its top rows once it has maxRows rows.
-func (t table) prune(maxRows int, q top.Query) {
-	if len(t) < maxRows {
-		return
+// rows returns all rows, in no order.
+func (t table) rows() (rows []top.Row) {
+	for _, r := range t {
+		rows = append(rows, *r)
 	}
+	return rows
+}
+
+// prune reduces a table to its top rows.
+func (t table) prune(q top.Query) {
 	kept := t.topRows(q.Sort, q.Limit*overfetch)
 	clear(t)
 	for i := range kept {

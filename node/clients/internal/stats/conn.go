@@ -1,7 +1,6 @@
 package stats
 
 import (
-	"bytes"
 	"slices"
 	"time"
 
@@ -92,8 +91,8 @@ func (c *Conn) Request(payload []byte) {
 	}
 	c.latest.LastXid = pipeline.XidOf(payload)
 	if sampled {
-		path := pipeline.PathOf(op, payload[wire.RequestHeaderBytes:])
-		c.sample(path, sample{bytes: uint32(size), request: true, write: op.Class() == wire.ClassWrite})
+		at := targetsOf(op, payload[wire.RequestHeaderBytes:])
+		c.sample(at, sample{bytes: uint32(size), request: true, write: op.Class() == wire.ClassWrite})
 	}
 }
 
@@ -103,7 +102,7 @@ func (c *Conn) Reply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.Durat
 	c.latest.Traffic.addReply(bytes, int64(now))
 	sampled := c.shouldSample(bytes)
 	if sampled && r.Op != wire.OpPing {
-		c.sample(pipeline.PathOf(r.Op, r.Body), sample{bytes: uint32(bytes)})
+		c.sample(targetsOf(r.Op, r.Body), sample{bytes: uint32(bytes)})
 	}
 	c.latest.LastOp = r.Op
 	c.latest.LastZxid = z
@@ -123,7 +122,7 @@ func (c *Conn) ReadBytes(path []byte, bytes int) { c.readBytes.Add(path, bytes) 
 func (c *Conn) Event(path string, bytes int) {
 	sampled := c.shouldSample(bytes)
 	if sampled {
-		c.sample([]byte(path), sample{bytes: uint32(bytes)})
+		c.sample(targetAt([]byte(path)), sample{bytes: uint32(bytes)})
 	}
 	c.Events(1, bytes)
 }
@@ -155,10 +154,7 @@ func (c *Conn) shouldSample(weight int) bool {
 func (c *Conn) currentRandom() uint64 { return c.random>>(64-randomBits) + 1 }
 
 // sample adds a frame that shouldSample has chosen.
-func (c *Conn) sample(path []byte, s sample) {
-	if len(path) > samplePathBytesMax {
-		path = path[:max(1, bytes.LastIndexByte(path[:samplePathBytesMax+1], '/'))]
-	}
+func (c *Conn) sample(at targets, s sample) {
 	if ids := c.who.List(); c.identityCount != len(ids) {
 		client := tree.ClientOf(ids)
 		client.Identities = slices.Clone(client.Identities[:min(len(client.Identities), identitiesShownMax)])
@@ -167,7 +163,7 @@ func (c *Conn) sample(path []byte, s sample) {
 	}
 	s.session = c.who.Session()
 	s.client = c.client
-	s.path = string(path)
+	s.targets = at
 	s.priority = (s.weight() << randomBits) / c.currentRandom()
 	c.sampler.add(s)
 }

@@ -28,14 +28,17 @@ const (
 type Activity struct {
 	Session                 uint64
 	Client                  *tree.Client
-	Path                    string  // for a multi, its first path; an ancestor if the path is long; "" if there is none
+	Path                    string  // an ancestor if the path is long; "" if there is none
 	Requests, Writes, Bytes float64 // per second
+	// Counted is not 0 if an earlier entry is about the same multi. It is the length of the longest ancestor of Path that
+	// has that entry in its subtree. Requests and Writes count only below that ancestor, but Bytes count everywhere.
+	Counted int
 }
 
 type sample struct {
 	session        uint64
 	client         *tree.Client
-	path           string
+	targets        targets
 	priority       uint64 // the highest threshold at which it stays in the sample
 	bytes          uint32
 	request, write bool
@@ -95,8 +98,8 @@ func (a *Sampler) add(s sample) {
 	}
 }
 
-// Activity returns an estimate of the traffic in the last seconds, with one entry for each sampled frame. The caller adds
-// them up.
+// Activity returns an estimate of the traffic in the last seconds, with one entry for each path of a sampled frame. The
+// caller adds them up.
 func (a *Sampler) Activity(now time.Duration) (list []Activity) {
 	a.mu.Lock()
 	periods := slices.Clone(a.periods)
@@ -106,21 +109,33 @@ func (a *Sampler) Activity(now time.Duration) (list []Activity) {
 	seconds := max(now-periods[0].began, activityPeriod).Seconds()
 	for _, p := range periods {
 		for _, frame := range p.samples {
-			rate := max(1, float64(p.threshold)/float64(frame.weight())) / seconds
-			entry := Activity{
-				Session: frame.session,
-				Client:  frame.client,
-				Path:    frame.path,
-				Bytes:   rate * float64(frame.bytes),
-			}
-			if frame.request {
-				entry.Requests = rate
-			}
-			if frame.write {
-				entry.Writes = rate
-			}
-			list = append(list, entry)
+			list = frame.appendTo(list, max(1, float64(p.threshold)/float64(frame.weight()))/seconds)
 		}
+	}
+	return list
+}
+
+// appendTo appends the entries of a sample that stands for this many frames a second.
+func (s *sample) appendTo(list []Activity, rate float64) []Activity {
+	total := 0
+	for _, t := range s.targets {
+		total += t.bytes
+	}
+	for i, t := range s.targets {
+		entry := Activity{
+			Session: s.session,
+			Client:  s.client,
+			Path:    t.path,
+			Bytes:   rate * float64(s.bytes) * float64(t.bytes) / float64(total),
+			Counted: s.targets.shared(i),
+		}
+		if s.request {
+			entry.Requests = rate
+		}
+		if s.write {
+			entry.Writes = rate
+		}
+		list = append(list, entry)
 	}
 	return list
 }

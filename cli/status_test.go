@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
 const srvr = `Zookeeper version: 3.9
@@ -121,4 +123,16 @@ func TestLocalNamesTheServerThatItChose(t *testing.T) {
 	status, _, stderr = run("", "status", "--local")
 	require.Equal(t, 1, status)
 	require.Contains(t, stderr, "this machine's server at "+addr)
+}
+
+func TestStatusSaysHowFastAndHowFull(t *testing.T) {
+	at := embedded.Start(t)
+	run("create -p /teams/search\nsetquota -N 1 /teams/search\ncreate /teams/search/one\n", "cli", at)
+	status, stdout, stderr := run("", "status", at, "--timeout", "1m")
+	require.Zero(t, status, stderr)
+	require.Contains(t, stdout, "quota_exceeded (notice)")
+	require.Contains(t, stdout, ": 1 quota refused writes in the last 5 minutes: /teams/search\n")
+	require.Regexp(t, `\nA write takes \S+ms\.\nA disk's sync takes \S+ms\.\nThe tree has \S+ k?B, .*\n\S+ leads epoch \d+\n$`, stdout)
+	_, stdout, _ = run("", "status", at, "--timeout", "1m", "-o", "json")
+	require.Regexp(t, `"write_ms":.*"sync_ms":.*"tree_bytes":`, stdout)
 }

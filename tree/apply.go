@@ -25,6 +25,8 @@ type change struct {
 	parentPathBytes int // total path length of missing parents, see parentPathBytesMax
 	deleted         int // znodes that recursive deletions removed
 
+	fullQuota string // see Result.FullQuota
+
 	rules formats.Rules // the rules of the release that wrote the transaction
 }
 
@@ -43,6 +45,7 @@ func (t *Tree) Apply(z zxid.Zxid, txn *Transaction, w *WatchRegistry, sink Event
 	t.nodes.allowRepacking(len(txn.Body))
 	res.Err = t.apply(&c, txn, res)
 	res.Cost = 1 + c.cost
+	res.FullQuota = c.fullQuota
 	t.lastApplied = z
 	if res.Err == wire.OK {
 		if len(t.dirtyQuotas) > 0 && !c.replayed && t.Bytes() > before {

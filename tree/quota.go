@@ -146,8 +146,12 @@ func (t *Tree) exceedsQuota(c *change, n *znode, path []byte, count, bytes int64
 	c.cost += 1 + q.limits.dataBytes()/quotaBytesPerUnit
 	countMax, bytesMax := hardLimits(string(q.limits.data()))
 	haveCount, haveBytes := t.quotaUse(q)
-	return count != 0 && countMax >= 0 && haveCount+count > countMax ||
+	exceeds := count != 0 && countMax >= 0 && haveCount+count > countMax ||
 		bytes != 0 && bytesMax >= 0 && haveBytes+bytes > bytesMax
+	if exceeds {
+		c.fullQuota = q.path
+	}
+	return exceeds
 }
 
 // exceededQuota returns the path of a quota that this transaction has affected and whose soft or hard limit is exceeded.

@@ -32,6 +32,7 @@ type Result struct {
 	Cost        int      // in the units of TransactionCostMax, at least 1
 	Grown       int64    // what the transaction added to Tree.Bytes; negative if the tree shrank
 	OverQuota   string   // the path of a quota that the transaction was allowed to exceed; empty during a replay
+	FullQuota   string   // the path of the hard quota that has refused the transaction
 }
 
 func (r *Result) reset(op Op, session uint64) {

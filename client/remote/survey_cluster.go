@@ -8,6 +8,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
+	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 )
 
 // WithLeader adds the leader to the rows if the node table lacks it. That happens if the leader was added with a
@@ -63,9 +64,8 @@ func Outage(servers []diagnosis.Server) error {
 	if slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.AwaitsVoters() }) {
 		return errors.New("the restored cluster waits for its other voters")
 	}
-	followed := diagnosis.Followed(servers)
-	if followed != 0 && slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Number == followed && s.Role == diagnosis.Unknown }) {
-		return fmt.Errorf("server %d leads, but cannot be reached from here", followed)
+	if leader := diagnosis.UnreachedLeader(servers); leader != nil {
+		return fmt.Errorf("server %d leads, but cannot be reached from here", serverzero.Shown(leader.Number, diagnosis.HasZero(servers)))
 	}
 	if !slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Role != role.Follower || !s.IsZooKeeper() }) {
 		return errors.New("a ZooKeeper here follows a server that is not in this list; name all servers of its ensemble")

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -48,5 +49,16 @@ func TestStatusKeepsAnotherServerApartFromTheTable(t *testing.T) {
 	own := diagnosis.Server{Number: 1, Address: "localhost:2181", Role: role.Standalone, Self: &diagnosis.Self{}}
 	if servers := asker.WithMembers(t.Context(), []diagnosis.Server{own}, table); len(servers) != 1 {
 		t.Errorf("it has asked %+v", servers)
+	}
+}
+
+func TestFollowersAreBelievedAboutALeaderThatHangsUp(t *testing.T) {
+	follower := diagnosis.Server{Number: 1, Role: role.Follower, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Leader: 2}}}
+	for cause, want := range map[error]string{
+		errHungUp:            "server 2 leads, but cannot be reached from here",
+		syscall.ECONNREFUSED: "no server leads",
+	} {
+		leader := diagnosis.Server{Number: 2, Role: diagnosis.Down, Failure: new(failureOf(cause))}
+		require.ErrorContains(t, Outage([]diagnosis.Server{follower, leader}), want)
 	}
 }

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/audittrail"
@@ -76,6 +77,9 @@ func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 		s.audit.Write(c.client.Actor(), txn, res)
 	}
 	if res.Failed() {
+		if res.FullQuota != "" {
+			s.fullQuotas.Add(res.FullQuota, s.host.Now())
+		}
 		t := s.state.Current().Tree
 		reconnectLater := c.dialect.ExplainFailure(txn, res, t)
 		if reconnectLater {
@@ -95,6 +99,13 @@ func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
 	if txn.Op == tree.OpMirror { // copying another cluster can change a znode without changing its Stat
 		s.replyCache.Clear()
+	}
+	// Names can come and go faster than the monitor frees their counters, so a new top-level znode makes room for itself.
+	if res.Grown > 0 && strings.LastIndexByte(res.Path, '/') == 0 {
+		s.batch.writtenBytes.Flush()
+		if s.Counters.Namespaces.IsFull() {
+			s.Counters.Namespaces.Retain(s.hasNamespace)
+		}
 	}
 	if txn.Op != tree.OpMulti && !txn.Format3 {
 		s.batch.writtenBytes.Add(res.Target, res.DataBytes)

@@ -3,6 +3,7 @@ package clients
 import (
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/node/internal/latency"
 )
 
@@ -62,3 +63,22 @@ func (s *Service) Activity() []Activity { return s.sampler.Activity(s.host.Now()
 // LongMessages returns the latest requests and replies that were near or above their size limit. The argument is their
 // maximum age.
 func (s *Service) LongMessages(within time.Duration) []LongMessage { return s.log.LongMessages(within) }
+
+// RefusingQuotas returns the paths of the hard quotas that have lately refused writes of this server's clients, the
+// latest first. Only operators may see them.
+func (s *Service) RefusingQuotas() []string {
+	return s.fullQuotas.Since(s.host.Now() - diagnosis.QuotaWindow)
+}
+
+// ForgetDeletedNamespaces frees the counters of the top-level znodes that no longer exist. The caller holds no lock.
+func (s *Service) ForgetDeletedNamespaces() {
+	s.state.RLock()
+	defer s.state.RUnlock()
+	s.Counters.Namespaces.Retain(s.hasNamespace)
+}
+
+// hasNamespace reports whether the root has a child with this name. The state is locked.
+func (s *Service) hasNamespace(name string) bool {
+	_, exists := s.state.Current().Tree.Subtree("/" + name)
+	return exists
+}

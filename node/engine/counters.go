@@ -2,9 +2,13 @@ package engine
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/internal/latency"
 )
+
+// LongSync is a time that a healthy disk seldom needs for a sync. The histogram of syncs has no bound near it.
+const LongSync = 100 * time.Millisecond
 
 // Counters hold the engine's statistics.
 type Counters struct {
@@ -14,6 +18,7 @@ type Counters struct {
 	Sync, Snapshot          latency.Meter   // how long it took to sync the log, and to write a snapshot
 	Pauses                  latency.Meter   // pauses of the event loop that were longer than clock.PauseMax
 	SlowSyncs               atomic.Uint64   // syncs that took at least slowSync
+	LongSyncs               atomic.Uint64   // syncs that took more than LongSync
 	Applied                 atomic.Uint64   // records that were applied
 	Received                atomic.Uint64   // records that were received from a leader
 	Learned                 atomic.Uint64   // records that were applied while another server led

@@ -109,7 +109,11 @@ func (m *Monitor) collectProblems(out chan<- prometheus.Metric) {
 		return
 	}
 	seen := map[diagnosis.Code]bool{}
-	for _, o := range m.observe(nil) {
+	found := m.observe(nil)
+	if len(m.clients.RefusingQuotas()) > 0 {
+		found = append(found, diagnosis.Observation{Code: diagnosis.QuotaExceeded})
+	}
+	for _, o := range found {
 		if !seen[o.Code] {
 			out <- prometheus.MustNewConstMetric(troubleMetric, prometheus.GaugeValue, 1, string(o.Code), string(o.Code.Entry().Severity))
 		}

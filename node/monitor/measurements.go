@@ -189,6 +189,9 @@ func (m *Monitor) countState(list *measurements) {
 	list.gauge("global_sessions", s.Tree.SessionCount())
 	list.gauge("local_sessions", m.clients.LocalSessionCount())
 	for _, q := range s.Tree.Quotas(func() { m.state.RUnlock(); m.state.RLock() }) {
+		if _, exists := m.state.Current().Tree.Subtree("/" + q.Namespace); !exists { // a quota outlives its znode
+			continue
+		}
 		list.add("quota_count_limit_per_namespace", q.Namespace, q.CountMax, gauge)
 		list.add("quota_count_usage_per_namespace", q.Namespace, q.Count, gauge)
 		list.add("quota_bytes_limit_per_namespace", q.Namespace, q.BytesMax, gauge)
@@ -254,6 +257,8 @@ func countOperations(list *measurements, operations *counters.Operations) {
 func (m *Monitor) countClients(list *measurements) {
 	if m.standIn == nil {
 		m.clients.UpdateCounters()
+		m.clients.ForgetDeletedNamespaces()
+		list.gauge("quotas_refusing", len(m.clients.RefusingQuotas()))
 	}
 	all := m.clientCounters()
 	countOperations(list, &all.Operations)

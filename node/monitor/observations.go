@@ -163,7 +163,7 @@ func (m *Monitor) observeFiles(found *observations) {
 	}
 }
 
-// selfFigures returns the figures for the web page.
+// selfFigures returns the figures for the web page and 'zabkeeper status'.
 func (m *Monitor) selfFigures() *diagnosis.Figures {
 	m.clients.UpdateCounters()
 	reads := m.clients.Counters.Reads.Get()
@@ -175,6 +175,9 @@ func (m *Monitor) selfFigures() *diagnosis.Figures {
 		ReadMs:   reads.Total.Seconds() * 1000,
 		WriteMs:  writes.Total.Seconds() * 1000,
 	}
+	now := m.counts()
+	f.RecentWriteMs = m.recent.meanMs(now, func(c counts) durations { return c.writes })
+	f.RecentSyncMs = m.recent.meanMs(now, func(c counts) durations { return c.syncs })
 	f.Clients = new(0)
 	for _, c := range m.clients.Connections() {
 		if session, _ := c.Session(); session != 0 {

@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 	"github.com/zabkeeper/zabkeeper/node/internal/latency"
 )
@@ -25,18 +27,27 @@ const (
 	slowWrite      = time.Second
 )
 
+// speedWindows are the periods over which speed is judged, the shortest first. A long one alone would hide a change,
+// because a disk completes far more syncs while it is fast.
+var speedWindows = [...]time.Duration{2 * sampleEvery, time.Minute, shortWindow}
+
 // counts is a sample of the counters from which the monitor detects recent problems.
 type counts struct {
 	elections, pauses, expired uint64
 	syncs, writes              durations
+	longSyncs                  uint64
 	refused                    map[clients.Part]uint64
 	refusedForDisks            uint64
 }
 
 // durations counts all measured durations, and the slow ones among them.
-type durations struct{ all, slow uint64 }
+type durations struct {
+	all, slow uint64
+	total     time.Duration
+}
 
 func countSlow(h latency.Histogram, limit time.Duration) (d durations) {
+	d.total = h.Total
 	for i, n := range h.Counts {
 		d.all += n
 		if i > 0 && latency.Bound(i-1) >= limit {
@@ -48,10 +59,10 @@ func countSlow(h latency.Histogram, limit time.Duration) (d durations) {
 
 // since returns the measurements after an earlier count.
 func (d durations) since(before durations) durations {
-	if d.all < before.all || d.slow < before.slow { // the four-letter word "srst" has reset the counters
+	if d.all < before.all || d.slow < before.slow || d.total < before.total { // the four-letter word "srst" has reset the counters
 		return d
 	}
-	return durations{d.all - before.all, d.slow - before.slow}
+	return durations{d.all - before.all, d.slow - before.slow, d.total - before.total}
 }
 
 // tooSlow reports whether more than 1 % of the durations were slow, and more than toleratedCount of them.
@@ -65,6 +76,7 @@ func (m *Monitor) counts() counts {
 		expired:   e.Expired.Load(),
 		syncs:     countSlow(e.Sync.Get(), slowSync),
 		writes:    countSlow(m.clients.Counters.Writes.Get(), slowWrite),
+		longSyncs: e.LongSyncs.Load(),
 		refused:   map[clients.Part]uint64{},
 	}
 	c.refusedForDisks = counters.DiskRefused.Of(m.clientCounters()).Load()
@@ -114,6 +126,7 @@ func (r *history) lastSpace() []diskSpace {
 func (m *Monitor) sample() {
 	for wait.For(sampleEvery, m.ended) {
 		m.recent.add(m.counts(), m.space.measure(m.disk.Dirs()))
+		m.clients.ForgetDeletedNamespaces()
 	}
 }
 
@@ -126,9 +139,7 @@ func (m *Monitor) observeRecent(found *observations, now counts) {
 		found.add(diagnosis.Pauses, "its process was paused %d times in the last %s", n, minutes(longWindow))
 	}
 	before = m.recent.since(shortWindow)
-	if d := now.syncs.since(before.syncs); d.tooSlow() {
-		found.add(diagnosis.SlowDisk, "%d of %d syncs in the last %s took more than %v", d.slow, d.all, minutes(shortWindow), slowSync)
-	}
+	m.recent.observeSyncs(found, now)
 	if d := now.writes.since(before.writes); d.tooSlow() {
 		found.add(diagnosis.SlowRequests, "%d of %d writes in the last %s took more than %v", d.slow, d.all, minutes(shortWindow), slowWrite)
 	}
@@ -137,4 +148,39 @@ func (m *Monitor) observeRecent(found *observations, now counts) {
 	}
 }
 
-func minutes(d time.Duration) string { return fmt.Sprintf("%d minutes", d/time.Minute) }
+// observeSyncs reports a disk of which a few syncs are very slow, or most are slow.
+func (r *history) observeSyncs(found *observations, now counts) {
+	const evidence = "%d of %d syncs in the last %s took more than %v"
+	if d := now.syncs.since(r.since(shortWindow).syncs); d.tooSlow() {
+		found.add(diagnosis.SlowDisk, evidence, d.slow, d.all, minutes(shortWindow), slowSync)
+		return
+	}
+	for _, window := range slices.Backward(speedWindows[:]) {
+		before := r.since(window)
+		if all, long := now.syncs.since(before.syncs).all, now.longSyncs-before.longSyncs; long > toleratedCount && 2*long > all {
+			found.add(diagnosis.SlowDisk, evidence, long, all, minutes(window), engine.LongSync)
+			return
+		}
+	}
+}
+
+// meanMs returns the mean of the latest durations, or 0 if there are none in shortWindow.
+func (r *history) meanMs(now counts, of func(counts) durations) float64 {
+	for _, window := range speedWindows {
+		if d := of(now).since(of(r.since(window))); d.all > 0 {
+			return float64((d.total/time.Duration(d.all)).Microseconds()+1) / 1000 // rounded up, so that it is never 0
+		}
+	}
+	return 0
+}
+
+// minutes names a window, after the words "in the last".
+func minutes(d time.Duration) string {
+	switch {
+	case d < time.Minute:
+		return fmt.Sprintf("%d seconds", d/time.Second)
+	case d == time.Minute:
+		return "minute"
+	}
+	return fmt.Sprintf("%d minutes", d/time.Minute)
+}

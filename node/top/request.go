@@ -25,6 +25,7 @@ const (
 	OpCheck   Op = "check"   // only checks that the server accepts this client as an operator
 	OpReport  Op = "report"  // returns a Report for the Query
 	OpOwner   Op = "owner"   // returns the Owner of the Target: a session, or the path of an ephemeral znode
+	OpQuotas  Op = "quotas"  // returns the hard quotas that have lately refused writes
 	OpEnd     Op = "end"     // ends the sessions of the Target
 	OpSlow    Op = "slow"    // throttles the Target to Rate, for ForMs
 	OpRelease Op = "release" // stops throttling the Target
@@ -105,7 +106,7 @@ func (r *Request) Check() error {
 		return fmt.Errorf("the timeout must be between 1ms and %v", TimeoutMax)
 	}
 	switch r.Op {
-	case OpCheck, OpToken, OpTrace, OpSettings, OpCommand, OpSlowed:
+	case OpCheck, OpQuotas, OpToken, OpTrace, OpSettings, OpCommand, OpSlowed:
 		return nil
 	case OpReport:
 		return r.Query.WithDefaults().check()
@@ -162,6 +163,8 @@ type Answer struct {
 	Partial   bool                    `json:"partial,omitempty"`
 	Recounted [][len(Columns)]float64 `json:"recounted,omitempty"`
 
+	Quotas []string `json:"quotas,omitempty"` // one server's part of OpQuotas; an operator gets it in Servers
+
 	Trace []tracing.Batch `json:"trace,omitempty"` // the result of OpTrace, with a batch for each member
 
 	Reply    string            `json:"reply,omitempty"`    // the result of OpCommand
@@ -179,11 +182,12 @@ func (a *Answer) Complete() bool {
 
 // ServerState says whether a server has done its part.
 type ServerState struct {
-	Number  uint32 `json:"number"`
-	Role    string `json:"role,omitempty"`
-	TookMs  int64  `json:"took_ms"`
-	Problem string `json:"problem,omitempty"` // why the server has not done its part; empty if it has
-	Usage   *Usage `json:"usage,omitempty"`   // the total of its clients; only in a Report
+	Number  uint32   `json:"number"`
+	Role    string   `json:"role,omitempty"`
+	TookMs  int64    `json:"took_ms"`
+	Problem string   `json:"problem,omitempty"` // why the server has not done its part; empty if it has
+	Usage   *Usage   `json:"usage,omitempty"`   // the total of its clients; only in a Report
+	Quotas  []string `json:"quotas,omitempty"`  // for OpQuotas: the paths of the latest ones that have refused its clients
 }
 
 // Owner is the client of a session.

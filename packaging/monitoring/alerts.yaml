@@ -102,6 +102,14 @@ groups:
           code: disk_full
           description: "Enlarge the disk, or remove other programs' files from it. Delete nothing in the data directory."
           runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#a-disk-is-full
+      - alert: ZabkeeperQuotaExceeded
+        expr: max by (cluster) (quotas_refusing{job="zabkeeper"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A hard quota has refused writes in the last 5 minutes"
+          code: quota_exceeded
+          description: "Run 'zabkeeper listquota' to see each quota's use. Delete znodes that are not needed, or raise the limit with 'zabkeeper setquota'."
+          runbook_url: https://github.com/zabkeeper/zabkeeper/blob/main/docs/troubleshooting.md#memory-runs-out
       - alert: ZabkeeperSlowDisk
         expr: histogram_quantile(0.99, rate(fsync_duration_seconds_bucket{job="zabkeeper"}[5m])) > 0.25
         for: 5m

@@ -88,6 +88,17 @@ tests:
         exp_samples: [{value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'quotas_refusing{job="zabkeeper",instance="a"}', values: '0x4 1x4 0x20'}
+      - {series: 'quotas_refusing{job="zabkeeper",instance="b"}', values: '0x4 2x4 0x20'}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ZabkeeperQuotaExceeded", alertstate="firing"})
+        eval_time: 7m
+        exp_samples: [{value: 1}]
+      - expr: count(ALERTS{alertname="ZabkeeperQuotaExceeded", alertstate="firing"})
+        eval_time: 20m
+        exp_samples: []
+  - interval: 1m
+    input_series:
       - {series: 'fsync_duration_seconds_bucket{job="zabkeeper",instance="a",le="0.25"}', values: '0x30'}
       - {series: 'fsync_duration_seconds_bucket{job="zabkeeper",instance="a",le="1"}', values: '0+9x30'}
       - {series: 'fsync_duration_seconds_bucket{job="zabkeeper",instance="a",le="+Inf"}', values: '0+9x30'}

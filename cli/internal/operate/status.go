@@ -35,7 +35,8 @@ others may have the role unknown; a follower's word that one of them leads then 
 
 RTT is the round trip to the leader. LAG is how long a follower takes to get a
 write on its disk. Below the table comes what is wrong: a code, the evidence,
-and the next step. With -o json or yaml, that is in "verdict".
+and the next step. With -o json or yaml, that is in "verdict". Then come the
+recent times of a write and of a disk's sync, and the tree's size beside its limit.
 
 --watch keeps running, and follows changes of the members. On a terminal it shows
 each server's leader, and why, until you press q. Elsewhere it prints a line for
@@ -86,13 +87,17 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			}
 			switch {
 			case watch:
-				return (&statusWatch{env: env, ask: ask, asker: source.asker, interval: interval, output: output, servers: servers}).run(ctx)
+				askAll := func(ctx context.Context, known []diagnosis.Server) []diagnosis.Server {
+					return source.nameQuotas(ctx, ask(ctx, known))
+				}
+				servers = source.nameQuotas(ctx, servers)
+				return (&statusWatch{env: env, ask: askAll, asker: source.asker, interval: interval, output: output, servers: servers}).run(ctx)
 			case len(mayStop) > 0:
 				check := newStopCheck(env, source.cluster, timeout)
 				check.Servers, check.ForGood = servers, forGood
 				return printStopVerdict(ctx, env, check, mayStop[0], output)
 			}
-			return showStatus(env, servers, output)
+			return showStatus(env, source.nameQuotas(ctx, servers), output)
 		},
 	}
 	cmd.Flags().StringVar(&nodes, "nodes", "", "node table with the servers to ask")
@@ -198,16 +203,22 @@ func describeUnreached(servers []diagnosis.Server) (note string, hasLeader bool)
 	return note, false
 }
 
-// statusRow is a server in the JSON output of 'zabkeeper status'. The last two fields are omitted if the server has not
+// statusRow is a server in the JSON output of 'zabkeeper status'. Its own fields are omitted if the server has not
 // reported them.
 type statusRow struct {
 	cluster.ServerStatus
 	ReloadFailed   *bool    `json:"reload_failed,omitempty"`
 	RestartPending []string `json:"restart_pending,omitzero"`
+	WriteMs        float64  `json:"write_ms,omitempty"`
+	SyncMs         float64  `json:"sync_ms,omitempty"`
+	TreeBytes      int64    `json:"tree_bytes,omitempty"`
+	TreeBytesMax   int64    `json:"tree_bytes_max,omitempty"`
 }
 
 func newStatusRow(s, leader *diagnosis.Server) statusRow {
 	row := statusRow{ServerStatus: cluster.StatusOf(s, leader)}
+	row.WriteMs, row.SyncMs = s.Figures().RecentWriteMs, s.Figures().RecentSyncMs
+	row.TreeBytes, row.TreeBytesMax = s.Tree().Bytes, s.Tree().Max
 	if reload := s.Reload(); reload != nil {
 		row.ReloadFailed = new(reload.Failed())
 		row.RestartPending = append([]string{}, reload.RestartPending...)

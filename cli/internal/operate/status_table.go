@@ -59,6 +59,7 @@ func (screen statusScreen) lines(servers []diagnosis.Server, verdict diagnosis.V
 	if len(verdict.Findings) > 0 {
 		lines = append(lines, "")
 	}
+	lines = append(lines, reword(describeFigures(servers, leader), servers)...)
 	if margin := leader.Margin(); margin != nil && len(margin.Servers) > 1 {
 		lines = append(lines, reword(screen.margin(margin, findings), servers)...)
 	}

@@ -238,8 +238,10 @@ func describeRole(s *diagnosis.Server) string {
 
 // describeLeader returns a sentence about which server leads.
 func (w *statusWatch) describeLeader() string {
-	leader := diagnosis.Leader(w.servers)
+	leader, unreached := diagnosis.Leader(w.servers), diagnosis.UnreachedLeader(w.servers)
 	switch {
+	case unreached != nil:
+		return fmt.Sprintf("server %d leads, but cannot be reached from here", unreached.Number)
 	case leader != nil && leader.Number != 0:
 		return fmt.Sprintf("server %d leads epoch %d", leader.Number, positionOf(leader).epoch)
 	case leader != nil:

@@ -59,6 +59,7 @@ const (
 	SlowDisk           Code = "slow_disk"
 	SlowRequests       Code = "slow_requests"
 	LargeZnode         Code = "large_znode"
+	QuotaExceeded      Code = "quota_exceeded"
 	ReapingBehind      Code = "reaping_behind"
 	SessionsExpired    Code = "sessions_expired"
 )
@@ -194,6 +195,8 @@ var Catalogue = []Entry{
 		"Run 'zabkeeper top' to find a client that floods the cluster. Then check the disks and the network."},
 	{LargeZnode, Notice, "a-znode-is-too-large", "A znode or its list of children is close to the size at which clients are disconnected, or above it.",
 		"Shrink the znode, or delete children that are not needed. Or raise jute.maxbuffer on the clients and frame_bytes_max on the servers."},
+	{QuotaExceeded, Notice, "memory-runs-out", "A hard quota has refused writes.",
+		"Run 'zabkeeper listquota' to see each quota's use. Delete znodes that are not needed, or raise the limit with 'zabkeeper setquota'."},
 	{ReapingBehind, Notice, "memory-runs-out", "The removal of empty containers and expired TTL znodes is behind.",
 		"If this lasts, raise reap_max on all servers, or znode.container.maxPerMinute in a zoo.cfg."},
 	{SettingsDiffer, Notice, "the-access-rules-differ", "The servers have different rules or limits, so a request may work at one and fail at another.",

@@ -52,6 +52,9 @@ type Self struct {
 	// Unreached says, for each server to which this one has lately failed to connect, at which port and in which step.
 	// It is empty before 0.15.0, and without a leader, because these failures are then among the Observations.
 	Unreached map[uint32]string `json:"unreached,omitempty"`
+	// RefusingQuotas counts the hard quotas that have refused writes of this server's clients within QuotaWindow. It is not
+	// among the Observations, because releases before 0.18.0 take a code that they do not know for a warning.
+	RefusingQuotas int `json:"refusing_quotas,omitempty"`
 }
 
 // NextFormat is a data format that an operator can turn on, once nothing prevents that.
@@ -71,6 +74,10 @@ type Figures struct {
 	ReadMs    float64  `json:"read_ms"` // the time of all reads together
 	WriteMs   float64  `json:"write_ms"`
 	Memory    []Memory `json:"memory"`
+	// These are the mean times of the latest writes of this server's clients, and of the latest syncs of its disk. They are
+	// 0 if there were none in the last minutes, and before 0.18.0.
+	RecentWriteMs float64 `json:"recent_write_ms,omitempty"`
+	RecentSyncMs  float64 `json:"recent_sync_ms,omitempty"`
 	// Clients counts the connections that have a session, which probes do not; nil before 0.18.0.
 	Clients *int `json:"clients,omitempty"`
 }
@@ -114,6 +121,9 @@ type Server struct {
 	Advertised   bool   // its address comes from its cluster, and not from the user
 	Foreign      bool   // a different server replied at this address; the replies are from that server
 	Unreached    string // why the address is unusable from here, although the server may be healthy
+
+	// QuotaPaths names the latest of Self.RefusingQuotas. Only an operator can ask for them.
+	QuotaPaths []string
 
 	Clock *Clock // nil if it did not report its time
 	// Guests are the servers that follow this leader without being members. It is only set if they were queried.
@@ -185,6 +195,46 @@ func Followed(servers []Server) uint32 {
 		}
 	}
 	return 0
+}
+
+// UnreachedLeader returns the server that its followers name as their leader, although it has not answered, or nil. If
+// its port refuses connections, it has most likely just ended, and the followers have yet to notice.
+func UnreachedLeader(servers []Server) *Server {
+	followed := Followed(servers)
+	if followed == 0 || Leader(servers) != nil {
+		return nil
+	}
+	for i := range servers {
+		s := &servers[i]
+		mayRun := s.Role == Unknown || s.Role == Down && s.Failure != nil && s.Failure.Code != ServerDown
+		if s.Number == followed && mayRun {
+			return s
+		}
+	}
+	return nil
+}
+
+// Figures returns the server's figures. They are zero if it has not reported any.
+func (s *Server) Figures() Figures {
+	if s.Self == nil || s.Self.Figures == nil || s.Foreign {
+		return Figures{}
+	}
+	return *s.Self.Figures
+}
+
+// Tree returns the size of the server's tree, and the lower of the limits that its memory and the disks set. The size is
+// 0 if it is unknown.
+func (s *Server) Tree() Memory {
+	for _, m := range s.Figures().Memory {
+		if m.Part != "tree" {
+			continue
+		}
+		if disks := s.Self.Limits.Disk.TreeBytesMax; disks > 0 && (m.Max == 0 || disks < m.Max) {
+			m.Max = disks
+		}
+		return m
+	}
+	return Memory{}
 }
 
 // Follower returns what a leader knows about one of its followers, or nil. s may be nil.

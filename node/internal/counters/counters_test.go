@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,4 +29,13 @@ func TestTallyFlushesWhenTheNamespaceChanges(t *testing.T) {
 	require.Empty(t, n.List())
 	reads.Add([]byte("/b"), 0)
 	require.Equal(t, []Namespace{{Name: "a", Read: latency.NumberSum{Count: 2, Total: 20, Least: 10, Most: 10}}}, n.List())
+}
+
+func TestOnlyTheLatestFullQuotasAreKept(t *testing.T) {
+	var q FullQuotas
+	for i := range 2 * fullQuotasMax {
+		q.Add(fmt.Sprint("/", i), time.Duration(i))
+	}
+	require.Len(t, q.Since(0), fullQuotasMax)
+	require.Equal(t, []string{"/511", "/510"}, q.Since(510))
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// These constants limit what the type Namespaces counts. Of the children of the root node, it counts only the first
-// namespacesMax that clients use. It skips a child whose name is longer than namespaceBytesMax.
+// These constants limit what the type Namespaces counts. Of the children of the root node, it counts at most
+// namespacesMax at a time. It skips a child whose name is longer than namespaceBytesMax.
 const (
 	namespacesMax     = 256
 	namespaceBytesMax = 256
@@ -38,6 +38,20 @@ func (n *Namespaces) List() (list []Namespace) {
 		list = append(list, *n.list[name])
 	}
 	return list
+}
+
+// Retain removes the namespaces for which the function returns false. If such a name returns, its counters restart at 0.
+func (n *Namespaces) Retain(exists func(name string) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	maps.DeleteFunc(n.list, func(name string, _ *Namespace) bool { return !exists(name) })
+}
+
+// IsFull reports whether a further name would not be counted.
+func (n *Namespaces) IsFull() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return len(n.list) >= namespacesMax
 }
 
 // change calls the function with the namespace of this name. It does nothing if the namespace is new, and either its

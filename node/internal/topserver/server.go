@@ -181,12 +181,18 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 
 func (s *Server) isSelf(id zxid.ServerID) bool { return id == s.ID }
 
+// quotasMax limits the paths in a server's answer to OpQuotas.
+const quotasMax = 10
+
 // doOwnPart does this server's part of any request other than a report or a trace.
 func (s *Server) doOwnPart(ctx context.Context, q *peerRequest) *top.Answer {
 	switch q.Op {
 	case top.OpOwner:
 		id, _ := top.ParseSession(q.Target) // on an error, id is 0, which matches no session
 		return &top.Answer{Owner: s.describe(id)}
+	case top.OpQuotas:
+		paths := s.Clients.RefusingQuotas()
+		return &top.Answer{Quotas: paths[:min(len(paths), quotasMax)]}
 	case top.OpEnd:
 		return s.endOwn(ctx, q, s.isSelf, q.Timeout()*3/4)
 	case top.OpSlow, top.OpRelease:
@@ -290,7 +296,7 @@ func (s *Server) withRole(a *top.Answer) *top.Answer {
 }
 
 func newServerReply(id zxid.ServerID, began time.Time, a *top.Answer) serverReply {
-	p := serverReply{top.ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error}, *a}
+	p := serverReply{top.ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error, Quotas: a.Quotas}, *a}
 	if len(a.Servers) > 0 {
 		p.Role = a.Servers[0].Role
 	}

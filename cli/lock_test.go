@@ -213,9 +213,47 @@ func TestLockListsAllHoldersAndWaiters(t *testing.T) {
 	_, stdout, stderr = run("", "lock", "--server", at, "--list", "/l/")
 	assert.Equal(t, "anna holds\nben holds\ncarl waits\n", stdout, stderr)
 	_, stdout, stderr = run("", "lock", "--server", at, "--list", "-o", "json", "/l")
-	assert.JSONEq(t, `[{"name":"anna","holds":true},{"name":"ben","holds":true},{"name":"carl","holds":false}]`, stdout, stderr)
+	details := fmt.Sprintf(`"session":"0x%x","joined":"20[^"]+","address":"127.0.0.1:\d+"`, c.SessionID())
+	assert.Regexp(t, fmt.Sprintf(`^\[{"name":"anna","holds":true,%s},{"name":"ben","holds":true,%[1]s},{"name":"carl","holds":false,%[1]s}]`, details),
+		stdout, stderr)
+	_, stdout, stderr = run("", "lock", "--server", at, "--list", "-l", "/l")
+	assert.Regexp(t, fmt.Sprintf(`^NAME +STATE +SESSION +JOINED +ADDRESS\nanna +holds +0x%x +20\S+ +127.0.0.1:\d+\n`, c.SessionID()), stdout, stderr)
 	_, stdout, stderr = run("", "lock", "--server", at, "--list", "-o", "json", "/none")
 	assert.JSONEq(t, `[]`, stdout, stderr)
+	giveUp()
+	<-ended
+}
+
+func TestLockListsTheLocksOfASubtree(t *testing.T) {
+	at := embedded.Start(t)
+	c, err := client.Dial(t.Context(), client.Options{Servers: []string{at}})
+	require.NoError(t, err)
+	defer c.Close(t.Context())
+	_, err = recipes.NewLock(c, "/all/a/deep", recipes.LockOptions{Identifier: "anna"}).Acquire(t.Context())
+	require.NoError(t, err)
+	_, err = recipes.NewSemaphore(c, "/all/b", 1, recipes.LockOptions{Identifier: "ben"}).Acquire(t.Context())
+	require.NoError(t, err)
+	_, err = c.Create(t.Context(), "/all/members/m-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential, Parents: true})
+	require.NoError(t, err)
+	ctx, giveUp := context.WithCancel(t.Context())
+	waits, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		announce := sync.OnceFunc(func() { close(waits) })
+		_, err := recipes.NewSemaphore(c, "/all/b", 1, recipes.LockOptions{Identifier: "carl", Waiting: func(int) { announce() }}).Acquire(ctx)
+		assert.ErrorIs(t, err, context.Canceled)
+	}()
+	<-waits
+	const want = "/all/a/deep anna holds\n/all/b ben holds\n/all/b carl waits\n"
+	status, stdout, stderr := run("", "lock", "--server", at, "--list", "-R", "/")
+	assert.Equal(t, want, stdout, stderr)
+	assert.Zero(t, status)
+
+	run("create /all/secret x ip:10.0.0.1:cdrwa\n", "cli", at)
+	status, stdout, stderr = run("", "lock", "--server", at, "--list", "-R", "/all")
+	assert.Equal(t, want, stdout)
+	assert.Contains(t, stderr, "no permission to read 1 node (/all/secret)")
+	assert.Equal(t, 125, status)
 	giveUp()
 	<-ended
 }

@@ -56,7 +56,7 @@ func TestTopOwnerOfALockNamesTheList(t *testing.T) {
 	status, stdout, stderr := run("", "top", "owner", "/lock", "--server", server, "--timeout", "1m")
 	require.Equal(t, 1, status)
 	require.Empty(t, stdout)
-	require.Contains(t, stderr, "'zabkeeper lock --list PATH' shows who holds it")
+	require.Contains(t, stderr, "'zabkeeper lock --list -l PATH' shows who holds it")
 }
 
 func TestTopRefusesMistakesBeforeItConnects(t *testing.T) {

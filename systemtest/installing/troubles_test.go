@@ -330,13 +330,15 @@ func expiredSession(e *entry) {
 
 func heldLock(e *entry) {
 	e.workstation.background("zabkeeper lock --name nightly-job /locks/job -- sleep 600")
-	session, child := sessionOf(e, "/locks/job")
+	session, _ := sessionOf(e, "/locks/job")
 	e.awaitHealthy()
 	if out := e.follow(e.servers[1]); !strings.Contains(out, "nightly-job") {
 		e.Errorf("the list does not name the holder:\n%s", out)
 	}
-	e.substitutions = []string{exampleSession, session, "CHILD", child}
-	e.follow(e.servers[1])
+	e.substitutions = []string{exampleSession, session}
+	if out := e.follow(e.servers[1]); !strings.Contains(out, session) {
+		e.Errorf("the long list does not name the holder's session:\n%s", out)
+	}
 	e.follow(e.servers[1])
 	e.servers[1].run("zabkeeper lock --timeout 30s /locks/job -- true")
 }

@@ -5,8 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"path"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,19 +22,23 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
 // addList adds --list, with which lock and elect show the participants and run nothing.
 func (f *lockFlags) addList(cmd *cobra.Command, usage string) {
 	cmd.Flags().BoolVar(&f.list, "list", false, usage)
+	cmd.Flags().BoolVarP(&f.long, "long", "l", false, "with --list: add the session, when it joined the queue, and for operators its address")
+	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "with --list: also list the queues below PATH")
 	f.output.AddTo(cmd)
 	flagcheck.Declare(cmd,
-		flagcheck.With("list").Reads("list output session-timeout "+flagcheck.ConnectionFlags),
-		flagcheck.Without("list").Ignores("output"),
+		flagcheck.With("list").Reads("list long recursive output session-timeout "+flagcheck.ConnectionFlags),
+		flagcheck.Without("list").Ignores("long recursive output"),
 	)
 }
 
-// listParticipants prints the queue at a path. The verb describes those at its front: "holds" or "leads".
+// listParticipants prints the queue at a path, or with -R all queues in its subtree. The verb describes those at the
+// front: "holds" or "leads".
 func listParticipants(ctx context.Context, env *cluster.Environment, f *lockFlags, args []string, verb string) error {
 	l, err := newLockedCommand(env, f, args)
 	if err != nil {
@@ -41,10 +49,29 @@ func listParticipants(ctx context.Context, env *cluster.Environment, f *lockFlag
 		return l.withExitStatus(err)
 	}
 	defer remote.Close(c)
-	participants, err := readParticipants(ctx, c, l.path)
+	var participants []participant
+	var denied wording.Paths
+	if f.recursive {
+		participants, err = readAllLocks(ctx, c, l.path, &denied)
+	} else {
+		participants, err = readParticipants(ctx, c, l.path)
+	}
 	if err != nil {
 		return l.withExitStatus(err)
 	}
+	if f.long || f.output != console.Text {
+		addAddresses(ctx, l.cluster, c, participants)
+	}
+	if f.output == console.Text && len(participants) == 0 && denied.Len() == 0 {
+		_, _ = fmt.Fprintf(env.Stderr, "%s has no participants\n", l.path)
+	}
+	if err := f.printParticipants(env.Stdout, participants, verb); err != nil || denied.Len() == 0 {
+		return err
+	}
+	return console.Exit(statusLockError, fmt.Errorf("incomplete: no permission to read %s, and what is below", &denied))
+}
+
+func (f *lockFlags) printParticipants(out io.Writer, participants []participant, verb string) error {
 	if f.output != console.Text {
 		rows := make([]any, len(participants))
 		for i, p := range participants {
@@ -52,17 +79,35 @@ func listParticipants(ctx context.Context, env *cluster.Environment, f *lockFlag
 				rows[i] = candidate(p)
 			}
 		}
-		return f.output.Write(env.Stdout, rows)
+		return f.output.Write(out, rows)
 	}
-	if len(participants) == 0 {
-		_, _ = fmt.Fprintf(env.Stderr, "%s has no participants\n", l.path)
-	}
+	var lines []string
 	for _, p := range participants {
-		state := "waits"
+		cells := []string{p.Name, "waits"}
 		if p.IsFirst {
-			state = verb
+			cells[1] = verb
 		}
-		_, _ = fmt.Fprintln(env.Stdout, wording.PrintableLine(p.Name), state)
+		if f.recursive {
+			cells = slices.Insert(cells, 0, p.Path)
+		}
+		separator := " "
+		if f.long {
+			cells, separator = append(cells, p.Session, p.Joined, cmp.Or(p.Address, "-")), "\t"
+		}
+		for i := range cells {
+			cells[i] = wording.PrintableLine(cells[i])
+		}
+		lines = append(lines, strings.Join(cells, separator))
+	}
+	if f.long && lines != nil {
+		heading := "NAME\tSTATE\tSESSION\tJOINED\tADDRESS"
+		if f.recursive {
+			heading = "PATH\t" + heading
+		}
+		lines = console.Table(slices.Insert(lines, 0, heading))
+	}
+	for _, line := range lines {
+		_, _ = fmt.Fprintln(out, line) // package cli reports a failed write
 	}
 	return nil
 }
@@ -71,12 +116,24 @@ func listParticipants(ctx context.Context, env *cluster.Environment, f *lockFlag
 type participant struct {
 	Name    string `json:"name"`
 	IsFirst bool   `json:"holds"` // it waits for no other
+	details
 }
 
 // candidate is a participant with the JSON of elect.
 type candidate struct {
 	Name    string `json:"name"`
 	IsFirst bool   `json:"leads"`
+	details
+}
+
+// details lead to the client of a participant.
+type details struct {
+	Path    string `json:"path,omitempty"` // of the lock; only with -R
+	Session string `json:"session"`
+	Joined  string `json:"joined"`            // when its znode was created
+	Address string `json:"address,omitempty"` // only for operators
+
+	znode string
 }
 
 // namesAtOnce is how many participants' names are read concurrently.
@@ -91,12 +148,16 @@ func readParticipants(ctx context.Context, c *client.Client, dir string) ([]part
 	znodes := slices.Concat(holders, waiters)
 	read := make([]*participant, len(znodes))
 	err = parallel.UntilError(len(znodes), namesAtOnce, func(i int) error {
-		name, _, err := c.Get(ctx, znodes[i])
+		name, stat, err := c.Get(ctx, znodes[i])
 		if errors.Is(err, client.ErrNoNode) {
 			return nil
 		}
 		// Not every library stores a name in the znode.
-		read[i] = &participant{cmp.Or(string(name), path.Base(znodes[i])), i < len(holders)}
+		read[i] = &participant{Name: cmp.Or(string(name), path.Base(znodes[i])), IsFirst: i < len(holders), details: details{
+			Session: fmt.Sprintf("0x%x", uint64(stat.EphemeralOwner)),
+			Joined:  time.UnixMilli(stat.Ctime).Format(wording.WholeTime),
+			znode:   znodes[i],
+		}}
 		return err
 	})
 	var present []participant
@@ -106,4 +167,78 @@ func readParticipants(ctx context.Context, c *client.Client, dir string) ([]part
 		}
 	}
 	return present, err
+}
+
+// locksAtOnce is how many locks are read concurrently.
+const locksAtOnce = 16
+
+// readAllLocks returns the participants of every lock in a subtree, and notes the znodes that it may not read. A path
+// is a lock if it has an ephemeral child with a name that a known library uses, because the members of a service are
+// ephemeral and sequential too.
+func readAllLocks(ctx context.Context, c *client.Client, root string, denied *wording.Paths) (all []participant, _ error) {
+	isLock := map[string]bool{}
+	err := remote.Walk(ctx, c, root, remote.Scope{}, func(n *remote.Node) error {
+		if n.Denied {
+			denied.Add(n.Path)
+		} else if n.Depth > 0 && n.Stat.EphemeralOwner != 0 && recipes.HasKnownName(path.Base(n.Path)) {
+			isLock[path.Dir(n.Path)] = true
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, client.ErrNoNode) {
+		return nil, err
+	}
+	dirs := slices.Sorted(maps.Keys(isLock))
+	queues, failures := make([][]participant, len(dirs)), make([]error, len(dirs))
+	err = parallel.UntilError(len(dirs), locksAtOnce, func(i int) error {
+		if queues[i], failures[i] = readParticipants(ctx, c, dirs[i]); errors.Is(failures[i], client.ErrNoAuth) {
+			return nil
+		}
+		return failures[i]
+	})
+	if err != nil {
+		return nil, err
+	}
+	seen := map[string]bool{} // a semaphore has two folders, and each leads to all its participants
+	for i, queue := range queues {
+		if failures[i] != nil {
+			denied.Add(dirs[i])
+			continue
+		}
+		for _, p := range queue {
+			if p.Path = dirs[i]; !seen[p.znode] {
+				all = append(all, p)
+			}
+			seen[p.znode] = true
+		}
+	}
+	return all, nil
+}
+
+// ownersAtOnce is how many sessions are looked up concurrently. Each takes a connection.
+const ownersAtOnce = 8
+
+// addAddresses adds the address of each participant's client, if the user is an operator.
+func addAddresses(ctx context.Context, servers *cluster.Cluster, c *client.Client, participants []participant) {
+	// A server without extensions is a ZooKeeper. Do not ask it, because it would log an error.
+	if extensions, err := c.Extensions(ctx); err != nil || extensions == 0 || len(participants) == 0 {
+		return
+	}
+	if _, err := servers.Top(ctx, top.Request{Op: top.OpCheck, Quiet: true}); err != nil {
+		return
+	}
+	bySession := map[string][]*participant{}
+	for i := range participants {
+		bySession[participants[i].Session] = append(bySession[participants[i].Session], &participants[i])
+	}
+	sessions := slices.Collect(maps.Keys(bySession))
+	_ = parallel.UntilError(len(sessions), ownersAtOnce, func(i int) error {
+		// A session may have just ended. 'zabkeeper top owner' would show the reason for a failure.
+		if a, err := servers.Top(ctx, top.Request{Op: top.OpOwner, Target: sessions[i], Quiet: true}); err == nil && a.Owner != nil {
+			for _, p := range bySession[sessions[i]] {
+				p.Address = a.Owner.Address
+			}
+		}
+		return nil
+	})
 }

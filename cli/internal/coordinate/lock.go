@@ -47,6 +47,8 @@ type lockFlags struct {
 	leaveRunning   bool
 	acl            aclFlag
 	list           bool
+	long           bool
+	recursive      bool
 	output         console.Format
 
 	try       bool
@@ -116,7 +118,8 @@ Exit status: the command's own (128+N if signal N ended it), or
   zabkeeper lock --try --server n1:2181,n2:2181,n3:2181 /locks/backup -- ./backup.sh
   zabkeeper lock --read /locks/table -- ./report.sh
   zabkeeper lock -n 3 /locks/downloads -- curl -O https://example.org/file
-  zabkeeper lock --list /locks/backup`,
+  zabkeeper lock --list /locks/backup
+  zabkeeper lock --list -l -R /locks`,
 		Args: f.checkArguments,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if f.list {

@@ -13,7 +13,9 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 )
 
@@ -51,11 +53,12 @@ func quotaCommands() []*command {
 				console.AcceptSize(f.Lookup("bytes"))
 				console.AcceptSize(f.Lookup("bytes-hard"))
 			}},
-		{name: "listquota", args: "PATH", short: "Print a znode's quota and its use",
-			examples: []string{"/app"},
-			long: "With -o json, the numbers are count_used, bytes_used, count_limit, bytes_limit,\n" +
+		{name: "listquota", args: "[PATH]", short: "Print a znode's quota and its use, or all quotas",
+			examples: []string{"/app", ""},
+			long: "Without a path, or with /, it lists all quotas.\n\n" +
+				"With -o json, the numbers are count_used, bytes_used, count_limit, bytes_limit,\n" +
 				"count_hard_limit and bytes_hard_limit. A limit that is not set is null.",
-			minArgs: 1, maxArgs: 1, paths: 1, noTimeout: true, topLevel: true, run: runListQuota},
+			maxArgs: 1, paths: 1, noTimeout: true, topLevel: true, run: runListQuota},
 		{name: "delquota", args: "PATH", short: "Remove a znode's quota",
 			examples: []string{"/app"},
 			minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteQuota,
@@ -161,32 +164,87 @@ func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
 }
 
 func runListQuota(ctx context.Context, sh *shell, in *input) (result, error) {
-	dir, err := sh.quotaOf(in.args[0])
-	if err != nil {
+	if in.args[0] == "/" && sh.cluster.Chroot == "" {
+		return sh.listAllQuotas(ctx)
+	}
+	if _, err := sh.quotaOf(in.args[0]); err != nil {
 		return result{}, err
 	}
-	quota, _, err := sh.client.Get(ctx, dir+quotaLimits)
-	if errors.Is(err, client.ErrNoNode) && sh.printsAsZooKeeper() { // ZooKeeper's shell does not fail here
+	q, err := sh.readQuota(ctx, in.args[0])
+	switch {
+	case errors.Is(err, client.ErrNoNode) && sh.printsAsZooKeeper(): // ZooKeeper's shell does not fail here
 		_, _ = fmt.Fprintf(sh.Stderr, "quota for %s does not exist.\n", wording.Printable(in.args[0]))
 		return result{}, nil
-	}
-	if err != nil {
+	case err != nil:
 		return result{}, noQuota(err)
+	case sh.printsAsZooKeeper():
+		return result{fmt.Sprintf("Output quota for %s %s\nOutput stat for %[1]s %[3]s\n", in.args[0], q["quota"], q["used"]), q}, nil
 	}
-	usage, _, err := sh.client.Get(ctx, dir+quotaUsage)
-	if errors.Is(err, client.ErrNoNode) {
-		err = nil
+	return result{fmt.Sprintf("quota: %s\nused:  %s\n", q["quota"], q["used"]), q}, nil
+}
+
+// readQuota returns the quota of a node and its use, with the keys that listquota prints as JSON.
+func (sh *shell) readQuota(ctx context.Context, path string) (map[string]any, error) {
+	quota, _, err := sh.client.Get(ctx, quotaRoot+path+quotaLimits)
+	if err != nil {
+		return nil, err
 	}
-	value := map[string]any{"path": in.args[0], "quota": string(quota), "used": string(usage)}
+	usage, _, err := sh.client.Get(ctx, quotaRoot+path+quotaUsage)
+	if err != nil && !errors.Is(err, client.ErrNoNode) {
+		return nil, err
+	}
+	value := map[string]any{"path": path, "quota": string(quota), "used": string(usage)}
 	limits, used := quotaValues(quota), quotaValues(usage)
 	for _, l := range limitFlags {
 		value[strings.ReplaceAll(l.flag, "-", "_")+"_limit"] = quotaNumber(limits, l.key)
 	}
 	value["count_used"], value["bytes_used"] = quotaNumber(used, "count"), quotaNumber(used, "bytes")
-	if sh.printsAsZooKeeper() {
-		return result{fmt.Sprintf("Output quota for %s %s\nOutput stat for %[1]s %[3]s\n", in.args[0], quota, usage), value}, err
+	return value, nil
+}
+
+// quotasAtOnce is how many quotas are read concurrently.
+const quotasAtOnce = 64
+
+func (sh *shell) listAllQuotas(ctx context.Context) (result, error) {
+	var paths []string
+	err := sh.walk(ctx, quotaRoot, remote.Scope{}, func(n *remote.Node) error {
+		if path, ok := quotaTarget(n.Path); ok && !n.Denied {
+			paths = append(paths, path)
+		}
+		return nil
+	})
+	if err != nil {
+		return result{}, err
 	}
-	return result{fmt.Sprintf("quota: %s\nused:  %s\n", quota, usage), value}, err
+	slices.Sort(paths)
+	quotas := make([]map[string]any, len(paths))
+	err = parallel.UntilError(len(paths), quotasAtOnce, func(i int) (err error) {
+		if quotas[i], err = sh.readQuota(ctx, paths[i]); errors.Is(err, client.ErrNoNode) { // it was just removed
+			return nil
+		}
+		return err
+	})
+	quotas = slices.DeleteFunc(quotas, func(q map[string]any) bool { return q == nil })
+	if err == nil && len(quotas) == 0 && sh.unreadable.Len() == 0 {
+		sh.printHint("there are no quotas")
+	}
+	return result{quotaTable(quotas), quotas}, err
+}
+
+// quotaTable returns a table of the results of readQuota, or "" if there are none.
+func quotaTable(quotas []map[string]any) string {
+	if len(quotas) == 0 {
+		return ""
+	}
+	rows := []string{"ZNODES\tSOFT\tHARD\tBYTES\tSOFT\tHARD\tPATH"}
+	for _, q := range quotas {
+		var cells []string
+		for _, key := range strings.Fields("count_used count_limit count_hard_limit bytes_used bytes_limit bytes_hard_limit path") {
+			cells = append(cells, wording.PrintableLine(fmt.Sprint(cmp.Or(q[key], "-"))))
+		}
+		rows = append(rows, strings.Join(cells, "\t"))
+	}
+	return strings.Join(console.Table(rows), "\n") + "\n"
 }
 
 func noQuota(err error) error {

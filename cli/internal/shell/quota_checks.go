@@ -19,11 +19,17 @@ func findQuotas(ctx context.Context, zk *client.Client, path string) (found []st
 		return nil, nil
 	}
 	for _, p := range all {
-		if dir, isLimits := strings.CutSuffix(p, quotaLimits); isLimits {
-			found = append(found, strings.TrimPrefix(dir, quotaRoot))
+		if target, ok := quotaTarget(p); ok {
+			found = append(found, target)
 		}
 	}
 	return found, err
+}
+
+// quotaTarget returns the node whose limits are in this znode below quotaRoot, if it has any.
+func quotaTarget(znode string) (path string, ok bool) {
+	path, ok = strings.CutSuffix(strings.TrimPrefix(znode, quotaRoot), quotaLimits)
+	return path, ok && path != ""
 }
 
 // quotasWithin returns the nodes with a quota in a subtree of the shell's session. Their paths include the chroot.

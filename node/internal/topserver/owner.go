@@ -24,7 +24,7 @@ func (s *Server) owner(ctx context.Context, q *peerRequest, others []member) (*t
 			return nil, notFound("the znode %q does not exist; 'zabkeeper history --path' shows who removed it%s", q.Target, stale)
 		case id == 0:
 			return nil, notFound("the znode %q is not ephemeral, so it has no owner; 'zabkeeper history --path' shows who wrote it, "+
-				"and if it is a lock, 'zabkeeper lock --list PATH' shows who holds it%s", q.Target, stale)
+				"and if it is a lock, 'zabkeeper lock --list -l PATH' shows who holds it%s", q.Target, stale)
 		}
 	}
 	q.Target = sessionText(id)

@@ -35,6 +35,8 @@ func Accepted(kind Kind) (found []Difference) {
 // programs, or if users gain by it and the changelog has the upgrade step. Otherwise, fix the code.
 var differences = []Difference{
 	{Script, `^export`, `,"origin":"[^"]*"`, exportsOrigin},
+	{Script, `^elect`, `,"session":"[^"]*","joined":"[^"]*"(,"address":"[^"]*")?`, "the JSON of --list leads to each participant's client"},
+	{Page, "docs/troubleshooting.md", `^zabkeeper (ls /locks/job|top owner /locks/job/CHILD)`, "lock --list -l shows the holder's session at once"},
 	{Page, "docs/reference/export.md", `^cat app.json`, exportsOrigin},
 	{Page, "docs/develop/settings-in-git.md", `^zabkeeper diff /app app.json \|\|`, "outside a terminal, diff prints values only with --values"},
 }

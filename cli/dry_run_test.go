@@ -25,8 +25,9 @@ var dryRuns = map[string][]string{
 		"--salvage DATA empty",
 		"--path /app DATA used",
 	},
-	"import":  {"empty", "--replace used", "ZOOKEEPER empty", "SERVER empty"},
-	"migrate": {"--ensemble-stopped --finish ZOOKEEPER following"},
+	"deleteall": {"/app --server used"},
+	"import":    {"empty", "--replace used", "ZOOKEEPER empty", "SERVER empty"},
+	"migrate":   {"--ensemble-stopped --finish ZOOKEEPER following"},
 }
 
 const dryRunExport = `{"path":"/app","text":"exported"} {"path":"/app/entry-0000000005"}`

@@ -224,6 +224,9 @@ func unknownCommand(c *cobra.Command, args []string) error {
 	if advice := serviceWords[args[0]]; advice != "" && !c.HasParent() {
 		return fmt.Errorf("unknown command %q; %s", args[0], advice)
 	}
+	if advice := shell.Habit(args[0]); advice != "" && !c.HasParent() {
+		return fmt.Errorf("unknown command %q%s", args[0], advice)
+	}
 	if own := shell.Command(args[0]); own != "" && !c.HasParent() {
 		if !slices.ContainsFunc(c.Commands(), func(sub *cobra.Command) bool {
 			return sub.Name() == own && sub.GroupID == groups[0].title

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -67,6 +68,12 @@ func (in *input) string(name string) string {
 	return v
 }
 
+func (in *input) duration(name string) time.Duration {
+	v, err := in.flags.GetDuration(name)
+	invariant.Hold(err == nil, "flag %s: %v", name, err)
+	return v
+}
+
 // arg returns the argument at i, if it was given.
 func (in *input) arg(i int) (string, bool) {
 	if i < len(in.args) {
@@ -110,7 +117,11 @@ const dashAdvice = "if a value begins with a dash, put the flags first, and -- b
 
 // flagMistake is console.FlagMistake with advice for a word that may have been meant as a value.
 func (c *command) flagMistake(err error, flags *pflag.FlagSet) error {
+	habit := c.flagHabit(err)
 	err = console.FlagMistake(err, flags)
+	if habit != "" {
+		return fmt.Errorf("%w%s", err, habit)
+	}
 	if followsPath := flags.NArg() == 1; followsPath && c.takesData() || c.restOfLine {
 		return fmt.Errorf("%w; %s", err, dashAdvice)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -16,7 +18,7 @@ import (
 
 func deleteAllCommand() *command {
 	return &command{name: "deleteall", args: "PATH", short: "Delete a znode and everything below it",
-		examples: []string{"/app/cache", "--if-exists /app/cache"},
+		examples: []string{"/app/cache", "--if-exists /app/cache", "--dry-run /app"},
 		minArgs:  1, maxArgs: 1, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runDeleteAll,
 		long: "On zabkeeper's servers this is one transaction, unless there are more than 50,000 znodes. Data counts too: " +
 			"5 KiB count as one more znode, so one transaction deletes at most about 250 MB.",
@@ -24,6 +26,7 @@ func deleteAllCommand() *command {
 		flags: func(f *pflag.FlagSet) {
 			f.IntP("batch", "b", 0, "delete this many znodes per transaction")
 			f.Int("limit", 0, "delete nothing if there are more znodes than this")
+			f.Bool("dry-run", false, "list the znodes, and delete nothing; it does not check the permission to delete")
 			ifExistsFlag(f)
 		}}
 }
@@ -35,6 +38,9 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	if path == "/" {
 		return result{}, errors.New("the root cannot be deleted")
+	}
+	if in.bool("dry-run") {
+		return sh.listDeletion(ctx, in)
 	}
 	var done client.Deleted
 	var err error
@@ -61,6 +67,30 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 		}
 	}
 	return result{text, map[string]any{"deleted": done.Nodes, "atomic": done.Atomic}}, nil
+}
+
+// listDeletion is the dry run of deleteall.
+func (sh *shell) listDeletion(ctx context.Context, in *input) (result, error) {
+	if slices.Contains([]string{systemPath, quotaRoot, systemPath + "/config"}, sh.cluster.Chroot+in.args[0]) {
+		return result{}, errors.New("the servers' own znodes cannot be deleted")
+	}
+	paths := []string{}
+	err := sh.walk(ctx, in.args[0], remote.Scope{}, func(n *remote.Node) error {
+		paths = append(paths, n.Path)
+		if limit := in.int("limit"); limit > 0 && len(paths) > limit {
+			return fmt.Errorf("there are more znodes than --limit %d, so nothing would be deleted", limit)
+		}
+		return nil
+	})
+	if err != nil && !sh.isGoneAlready(ctx, in, err) {
+		return result{}, err
+	}
+	var text strings.Builder
+	for _, path := range paths {
+		text.WriteString(path + "\n")
+	}
+	fmt.Fprintf(&text, "Would delete %s; nothing was deleted\n", console.Plural(len(paths), "node"))
+	return result{text.String(), map[string]any{"dry_run": true, "deleted": 0, "paths": paths}}, nil
 }
 
 // describeRemains describes the nodes that are left after a deletion has failed with err.

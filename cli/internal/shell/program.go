@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,10 +199,10 @@ func (sh *shell) addressFirst(cmd *cobra.Command, args []string) (address string
 		return address, nil, nil
 	}
 	wrong := words[0]
-	if !strings.ContainsAny(address, ".:,/") && (cmd.Flags().Changed("server") || didYouMean(address) != "") {
+	if !strings.ContainsAny(address, ".:,/") && (cmd.Flags().Changed("server") || cmp.Or(Habit(address), didYouMean(address)) != "") {
 		wrong = address
 	}
-	return "", nil, fmt.Errorf("unknown command %q%s", wrong, didYouMean(wrong))
+	return "", nil, fmt.Errorf("unknown command %q%s", wrong, cmp.Or(Habit(wrong), didYouMean(wrong)))
 }
 
 // portWord matches the second word of an address that is written as HOST PORT.

@@ -7,6 +7,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,6 +111,9 @@ func (sh *shell) runSingleCommand(ctx context.Context, c *command, in *input, er
 	err = sh.finish(ctx, c, in, err)
 	if _, isUsage := errors.AsType[*usageError](err); isUsage {
 		return console.Exit(console.StatusUsage, nil)
+	}
+	if errors.Is(err, errNoChange) {
+		return console.Exit(statusNoChange, nil)
 	}
 	if err != nil && !errors.Is(err, client.ErrNoNode) {
 		return sh.setApartFromMissing(c, console.Exit(console.StatusFailed, nil))
@@ -226,7 +230,7 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 		// Old scripts and tutorials have names such as rmr, and their replacement is no guess.
 		hasSuccessor := sh.format == console.Text && otherToolsNames[name] != ""
 		if sh.mode != script || hasSuccessor {
-			hint += didYouMean(name)
+			hint += cmp.Or(Habit(name), didYouMean(name))
 		}
 		if textfile.UnmarkedUTF16([]byte(name)) != "" {
 			hint = "; the line seems to be in UTF-16 without a byte order mark, so save the file as UTF-8"

@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,7 +19,7 @@ import (
 func watchCommand() *command {
 	return &command{name: "watch", args: "PATH [-- COMMAND...]",
 		short:    "Print every change as it happens, or run a command for each",
-		examples: []string{"/app/config", "-r /members", "/app/config -- ./reload.sh"},
+		examples: []string{"/app/config", "-r /members", "/app/config -- ./reload.sh", "--initial --once --max-wait 1m /app/ready"},
 		minArgs:  1, maxArgs: -1, paths: 1, noTimeout: true, topLevel: true, run: runWatch,
 		long: `This runs until Ctrl-C, through lost connections and expired sessions. It prints each change
 once and in order. If data is overwritten before it can be read, only the fact that it changed
@@ -32,11 +33,17 @@ deleted), $ZABKEEPER_PATH and $ZABKEEPER_VERSION in its environment. If the data
 before it is read, it gets the newer data and version, and several changes can share one run.
 If the znode has been deleted by then, it runs only for the deletion, which has no input.
 Unless you have set ZABKEEPER_SERVERS, it names the watched cluster for zabkeeper's commands.
-Put -- before COMMAND, so that it keeps its flags.`,
+Put -- before COMMAND, so that it keeps its flags.
+
+--once ends after the first change, or after COMMAND has run for it. With --initial, a znode that
+exists already counts, so this waits for a znode. The exit status is 124 if no change comes within
+--max-wait, and 1 if COMMAND fails.`,
 		flagRules: []flagcheck.Rule{flagcheck.RunsProgram()},
 		flags: func(f *pflag.FlagSet) {
 			recursiveFlag(f, "r", "also watch everything below the znode")
 			f.BoolP("initial", "i", false, "first print what exists already")
+			f.Bool("once", false, "end after the first change")
+			f.Duration("max-wait", 0, "with --once: give up if no change comes within this time")
 		}}
 }
 
@@ -78,7 +85,19 @@ type watcher struct {
 	announced bool
 }
 
+var (
+	errWatchDone = errors.New("the watch has shown its only change")
+	errNoChange  = errors.New("no change")
+)
+
+// statusNoChange is the exit status of a watch that has waited in vain. It is that of timeout(1).
+const statusNoChange = 124
+
 func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
+	once, maxWait, command := in.bool("once"), in.duration("max-wait"), in.args[1:]
+	if in.flags.Changed("max-wait") && (!once || maxWait <= 0) {
+		return result{}, &usageError{"--max-wait needs --once, and a time above 0"}
+	}
 	w := &watcher{
 		sh:        sh,
 		path:      in.args[0],
@@ -88,7 +107,7 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 		report:    sh.printChange,
 		quiet:     !in.bool("initial"),
 	}
-	if command := in.args[1:]; len(command) > 0 {
+	if len(command) > 0 {
 		job, err := newWatchJob(sh, command)
 		if err != nil {
 			return result{}, err
@@ -96,21 +115,49 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 		if os.Getpid() == 1 {
 			defer job.reaper.Start()()
 		}
-		w.report = func(c change) error { return job.runFor(ctx, c) }
+		job.mustSucceed = once
+		w.report = func(c change) error { return job.runFor(ctx, c) } // --max-wait does not limit the command
 	}
-	logins := sh.logins
+	hasReported := false
+	if report := w.report; once {
+		w.report = func(c change) error {
+			if len(command) > 0 && c.runsNoJob() {
+				return nil
+			}
+			hasReported = true
+			return cmp.Or(report(c), errWatchDone)
+		}
+	}
+	waiting := ctx
+	if maxWait > 0 {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeout(ctx, maxWait)
+		defer cancel()
+	}
+	switch err := w.run(waiting); {
+	case ctx.Err() != nil && once && !errors.Is(err, errWatchDone): // a script must not take this for the change
+		return result{}, ctx.Err()
+	case ctx.Err() != nil, errors.Is(err, errWatchDone): // Ctrl-C is the normal end
+		return result{}, nil
+	case waiting.Err() != nil && !hasReported:
+		return result{}, fmt.Errorf("%w within %v", errNoChange, maxWait)
+	default:
+		return result{}, err
+	}
+}
+
+// run shows changes until ctx ends, or an error occurs.
+func (w *watcher) run(ctx context.Context) error {
+	logins := w.sh.logins
 	err := w.session(ctx)
 	for errors.Is(err, client.ErrSessionExpired) && ctx.Err() == nil {
 		interrupt.Checkpoint()
-		_, _ = fmt.Fprintln(sh.Stderr, "the session expired; continuing with a new one")
-		if err = sh.reconnect(ctx, logins); err == nil {
+		_, _ = fmt.Fprintln(w.sh.Stderr, "the session expired; continuing with a new one")
+		if err = w.sh.reconnect(ctx, logins); err == nil {
 			err = w.session(ctx)
 		}
 	}
-	if ctx.Err() != nil {
-		return result{}, nil // Ctrl-C is the normal end
-	}
-	return result{}, err
+	return err
 }
 
 // reconnect replaces an expired session, and repeats its logins. If a login fails, it closes the new session, so that
@@ -152,6 +199,11 @@ func (w *watcher) session(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer func() { // the session may go on with other commands
+		ended, cancel := context.WithCancel(ctx)
+		cancel()
+		_ = watch.Close(ended) // without waiting for the server
+	}()
 	if err := w.resync(ctx); err != nil {
 		return err
 	}

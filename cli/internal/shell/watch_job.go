@@ -20,6 +20,8 @@ type watchJob struct {
 	command   []string
 	variables []string // are added to the command's environment
 	reaper    process.Reaper
+
+	mustSucceed bool // a failure of the command ends the watch
 }
 
 // newWatchJob refuses a command that cannot be run, because the first change may come long after the user has left.
@@ -39,15 +41,20 @@ func innermost(err error) error {
 	return err
 }
 
-// runFor runs the command for a change. If the command fails, it prints the failure, and the watch goes on. Only a
-// command that cannot be found ends the watch.
-func (j *watchJob) runFor(ctx context.Context, c change) error {
+// runsNoJob reports whether the command does not run for this change.
+func (c *change) runsNoJob() bool {
 	// The znode has been deleted since. Empty input would be mistaken for its data, and the deletion is reported next.
 	if c.Overwritten && c.read == nil {
-		return nil
+		return true
 	}
 	// If a slow command ran for each change of a burst, it would fall ever further behind.
-	if c.covered {
+	return c.covered
+}
+
+// runFor runs the command for a change. If the command fails, it prints the failure, and the watch goes on, unless
+// mustSucceed is set. A command that cannot be found always ends the watch.
+func (j *watchJob) runFor(ctx context.Context, c change) error {
+	if c.runsNoJob() {
 		return nil
 	}
 	env := slices.Concat(os.Environ(), j.variables, []string{"ZABKEEPER_CHANGE=" + c.Change, "ZABKEEPER_PATH=" + c.Path})
@@ -69,6 +76,9 @@ func (j *watchJob) runFor(ctx context.Context, c change) error {
 	}
 	if errors.Is(err, exec.ErrNotFound) {
 		return err
+	}
+	if err != nil && j.mustSucceed {
+		return fmt.Errorf("%s failed after %s was %s: %w", j.command[0], c.Path, c.Change, err)
 	}
 	if err != nil && ctx.Err() == nil {
 		_, _ = fmt.Fprintf(j.sh.Stderr, "%s failed after %s was %s: %v\n", j.command[0], c.Path, c.Change, err)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -67,6 +68,13 @@ func (o *Ops) CheckCzxid(path string, czxid int64, version int32) *Ops {
 // Client.DeleteRecursive.
 func (o *Ops) DeleteRecursive(path string, version int32, limit int) *Ops {
 	o.list = append(o.list, op{code: wire.OpDeleteRecursive, path: path, version: version, limit: limit})
+	return o
+}
+
+// Append adds all operations of another Ops, and takes over its SendWith.
+func (o *Ops) Append(other *Ops) *Ops {
+	o.list = append(o.list, other.list...)
+	o.sender = cmp.Or(other.sender, o.sender)
 	return o
 }
 

@@ -72,12 +72,17 @@ func (cache *Cache) Children(path string) []Node {
 }
 
 // Run fills the cache and keeps it up to date. After every change, and for every znode that it finds at the start, it
-// calls the function 'changed', which may be nil. Run returns when ctx or the client ends, with the reason. Only one
-// Run may be in progress.
+// calls the function 'changed', which may be nil. The first call comes once the whole subtree is in the cache. Run returns
+// when ctx or the client ends, with the reason. Only one Run may be in progress.
 func (cache *Cache) Run(ctx context.Context, changed func(Change)) error {
 	if changed == nil {
 		changed = func(Change) {}
 	}
+	return cache.run(ctx, changed, func() error { return nil })
+}
+
+// run is Run, but also calls the function 'settled' after each load and each batch of changes. An error of that function ends it.
+func (cache *Cache) run(ctx context.Context, changed func(Change), settled func() error) error {
 	return retryInNewSession(ctx, cache.c, func(ctx context.Context) error {
 		var w *client.Watch
 		err := retryWhileUnknown(func() (err error) {
@@ -89,11 +94,16 @@ func (cache *Cache) Run(ctx context.Context, changed func(Change)) error {
 		}
 		defer func() { cleanUp(ctx, cache.c, w.Close).awaitBriefly() }()
 		for {
-			if err := cache.reload(ctx, changed); err != nil {
+			var found []Change // reported afterwards, so that no call sees a half-loaded cache
+			err := cache.reload(ctx, func(change Change) { found = append(found, change) })
+			for _, change := range found {
+				changed(change)
+			}
+			if err != nil {
 				return err
 			}
 			cache.once.Do(func() { close(cache.ready) })
-			if err := cache.follow(ctx, w.Events(), changed); err != nil {
+			if err := cache.follow(ctx, w.Events(), changed, settled); err != nil {
 				return err
 			}
 		}
@@ -102,8 +112,11 @@ func (cache *Cache) Run(ctx context.Context, changed func(Change)) error {
 
 // follow reads each znode that a watch event reports as changed. It returns nil if events were lost, so that the caller
 // reloads the subtree.
-func (cache *Cache) follow(ctx context.Context, events <-chan client.Event, changed func(Change)) error {
+func (cache *Cache) follow(ctx context.Context, events <-chan client.Event, changed func(Change), settled func() error) error {
 	for {
+		if err := settled(); err != nil {
+			return err
+		}
 		var paths []string
 		for len(paths) == 0 || len(paths) < readBatch && len(events) > 0 {
 			select {

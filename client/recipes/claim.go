@@ -136,6 +136,7 @@ func (z *claimZnode) acquire(ctx context.Context) (*Claim, error) {
 		held.stopMonitoring()
 		return nil, ErrTaken
 	}
+	held.nameRecurs = true
 	return &Claim{Held: held, Data: data, znode: z}, nil
 }
 

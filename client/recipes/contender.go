@@ -65,7 +65,7 @@ func (q *contender) enter(ctx context.Context) error {
 			q.names = names
 			q.pathCreatedIn = request.pathCreatedIn
 			// Delete idle paths now. The method 'leave' does that too, but cannot once the session has ended.
-			deleteIdlePaths(ctx, q.c, q.pathCreatedIn)
+			deleteIdlePaths(ctx, q.c, q.pathCreatedIn, effortOnEntering)
 			return nil
 		}
 		q.outcomeUnknown = q.outcomeUnknown || mayHaveHappened(err)
@@ -96,7 +96,7 @@ func (q *contender) ownNodes(ctx context.Context) ([]string, error) {
 
 // leave deletes all znodes that the contender may have.
 func (q *contender) leave(ctx context.Context) error {
-	defer deleteIdlePaths(ctx, q.c, q.pathCreatedIn)
+	defer deleteIdlePaths(ctx, q.c, q.pathCreatedIn, effortOnLeaving)
 	if err := removeAtOnce(ctx, q.c, q.path, q.names); err != nil || !q.outcomeUnknown {
 		return err
 	}

@@ -6,6 +6,8 @@ import (
 )
 
 const (
+	// takePage is how many entries a Take lists at least.
+	takePage = 64
 	// claimWindowMin and claimWindowMax limit among how many entries a Take chooses after a lost claim. Each loss widens
 	// that window by the factor claimWindowGrowth.
 	claimWindowMin    = 8

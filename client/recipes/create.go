@@ -94,6 +94,6 @@ func (r *createRequest) createUnique(ctx context.Context, c *client.Client) erro
 	if errors.Is(err, client.ErrNodeExists) { // an earlier attempt succeeded but its reply was lost
 		return nil
 	}
-	deleteIdlePaths(ctx, c, r.pathCreatedIn)
+	deleteIdlePaths(ctx, c, r.pathCreatedIn, effortOnLeaving) // its deletion does not come back here
 	return err
 }

@@ -1,7 +1,7 @@
 // Package recipes implements common coordination primitives on top of a client.Client: Lock, RWLock, Semaphore,
-// Election, Queue, LockingQueue, Barrier, DoubleBarrier, Group, Counter and Room (a chat room). In addition, Follow
-// keeps a program's settings up to date, Cache maintains a copy of a subtree, and Register keeps an ephemeral znode in
-// place.
+// Election, Shards, Queue, LockingQueue, Barrier, DoubleBarrier, Group, Counter and Room (a chat room). In addition, Values
+// keeps a program's settings up to date, Register keeps an ephemeral znode in place, Members lists such znodes, Cache maintains
+// a copy of a subtree, and Update changes a znode exactly once.
 //
 // The following holds for all of them:
 //
@@ -19,14 +19,14 @@
 //     created for ephemeral znodes lie idle below one parent, the least recently used ones are
 //     deleted. A path in which a program has stored data, an ACL or a znode stays.
 //   - All znodes get the client's default ACL (client.Options.DefaultACL), except the parent of all rooms.
-//   - Queues and counters create short-lived markers beside their path, below PATH-__once__. That takes
+//   - Queues, counters and Update create short-lived markers beside their path, below PATH-__once__. That takes
 //     space in a quota, and the permission to create children of the path's parent.
-//   - Znodes are named as in kazoo (Room has no counterpart there), so programs that
+//   - Znodes are named as in kazoo (Room and Shards have no counterpart there), so programs that
 //     use kazoo can take part on the same paths.
 //
 // A lock cannot stop its former holder. A program that was paused for longer than its
 // session timeout may believe that it still holds a lock that has a new owner.
 // Held.Lost warns a running program in time. Only a fencing token protects against a
 // paused one: the resource that it writes to must refuse a token lower than the
-// highest it has seen.
+// highest it has seen. For writes to the tree itself, FencedMulti and Update do that.
 package recipes

@@ -11,6 +11,8 @@ var errReleased = errors.New("the lock was released")
 // function 'end' is called, and when Lost is closed. In the last case context.Cause returns Err. If the lock is lost or
 // released already, the context is canceled from the start. A later Release does not cancel it.
 //
+// FencedMulti and Update write with this context only while the lock is held.
+//
 // For the lock's client, the context is also pinned to the lock's session (Client.PinSession). Other clients can use
 // the context in any of their sessions. If the context is still live after Release, it is no longer pinned.
 func (h *Held) Context(ctx context.Context) (held context.Context, end context.CancelFunc) {
@@ -51,6 +53,9 @@ func (c *heldContext) Err() error {
 // Value supplies the pin that ties the context to the lock's session. Calling PinSession instead would choose the
 // client's current session, which may be a later one.
 func (c *heldContext) Value(key any) any {
+	if key == (heldKey{}) {
+		return c
+	}
 	if value := c.Context.Value(key); value != nil {
 		return value
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 )
 
@@ -21,6 +22,9 @@ const (
 	idleKept = 4
 	// idleNodesMax is the size of the largest subtree that can count as one idle path.
 	idleNodesMax = 16
+	// A sweep inspects nestedSample paths with children in each page, and nestedPerFind more for each idle one among them.
+	nestedSample  = 2
+	nestedPerFind = 2
 )
 
 // Recipes mark the parents that they create with an extra ACL entry. These are the permissions of that entry.
@@ -67,11 +71,16 @@ type idlePath struct {
 	lastUsed int64  // the zxid of the last creation or deletion of a child
 }
 
-func (p *idlePath) root() string { return p.nodes[len(p.nodes)-1].Path }
+// How many children of the parent a participant looks at on average. One that leaves has just made a path idle. One that enters has not,
+// but may never get to leave.
+const (
+	effortOnEntering = idleMax / 2
+	effortOnLeaving  = 2 * idleMax
+)
 
 // deleteIdlePaths deletes idle paths below parent if they pile up. It does nothing if parent is "". It ignores
 // failures, because the next participant tries again.
-func deleteIdlePaths(ctx context.Context, c *client.Client, parent string) {
+func deleteIdlePaths(ctx context.Context, c *client.Client, parent string, effort int32) {
 	if parent == "" {
 		return
 	}
@@ -82,7 +91,7 @@ func deleteIdlePaths(ctx context.Context, c *client.Client, parent string) {
 		}
 		// The more children a parent has, the less often it is listed, so that the average cost of a new path stays
 		// constant.
-		if rand.Int32N(stat.NumChildren) < 2*idleMax {
+		if stat.NumChildren <= idleMax+2 || rand.Int32N(stat.NumChildren+2*effort) < effort {
 			sweep(ctx, c, parent)
 		}
 		return nil
@@ -99,9 +108,12 @@ func sweep(ctx context.Context, c *client.Client, parent string) {
 		idle = append(idle, idleAmong(ctx, c, parent, page.Children)...)
 		if len(idle) > idleMax {
 			slices.SortFunc(idle, func(a, b *idlePath) int { return cmp.Compare(b.lastUsed, a.lastUsed) })
+			if c.Sync(ctx, parent) != nil {
+				return
+			}
 			var all sync.WaitGroup
 			for _, p := range idle[idleKept:] {
-				all.Go(func() { deleteIfIdle(ctx, c, p.root()) })
+				all.Go(func() { p.delete(ctx, c) })
 			}
 			all.Wait()
 			idle = idle[:idleKept]
@@ -109,22 +121,37 @@ func sweep(ctx context.Context, c *client.Client, parent string) {
 	}
 }
 
-// idleAmong inspects children of parent concurrently, and returns the idle ones.
-func idleAmong(ctx context.Context, c *client.Client, parent string, children []client.Child) []*idlePath {
-	found := make([]*idlePath, len(children))
-	var all sync.WaitGroup
-	for i, entry := range children {
-		if !entry.HasStat || !usedOnlyByRecipes(entry.Stat) {
-			continue
+// idleAmong returns idle ones among the children of parent. A path with children of its own is usually a held lock, and takes several
+// requests to tell. So it inspects a sample of those, and further ones only while it finds idle ones.
+func idleAmong(ctx context.Context, c *client.Client, parent string, children []client.Child) (idle []*idlePath) {
+	var leaves, nested []string
+	for _, entry := range children {
+		switch {
+		case !entry.HasStat || !usedOnlyByRecipes(entry.Stat):
+		case entry.Stat.NumChildren == 0:
+			leaves = append(leaves, zpath.Child(parent, entry.Name))
+		default:
+			nested = append(nested, zpath.Child(parent, entry.Name))
 		}
-		all.Go(func() {
-			p := new(idlePath)
-			if p.addIfIdle(ctx, c, zpath.Child(parent, entry.Name), 1) {
-				found[i] = p
-			}
-		})
 	}
-	all.Wait()
+	rand.Shuffle(len(nested), func(i, j int) { nested[i], nested[j] = nested[j], nested[i] })
+	for count := nestedSample; count > 0 && len(nested) > 0; {
+		count = min(count, len(nested))
+		found := inspect(ctx, c, nested[:count])
+		idle = append(idle, found...)
+		nested, count = nested[count:], nestedPerFind*len(found)
+	}
+	return append(idle, inspect(ctx, c, leaves)...)
+}
+
+// inspect reads paths concurrently, and returns the idle ones.
+func inspect(ctx context.Context, c *client.Client, paths []string) []*idlePath {
+	found := make([]*idlePath, len(paths))
+	parallel.For(len(paths), readBatch, func(i int) {
+		if p := new(idlePath); p.addIfIdle(ctx, c, paths[i], 1) {
+			found[i] = p
+		}
+	})
 	return slices.DeleteFunc(found, func(p *idlePath) bool { return p == nil })
 }
 
@@ -154,7 +181,7 @@ func (p *idlePath) addIfIdle(ctx context.Context, c *client.Client, path string,
 	}
 	if stat.NumChildren > 0 {
 		names, err := c.Children(ctx, path)
-		if err != nil {
+		if err != nil || slices.ContainsFunc(names, isParticipant) {
 			return false
 		}
 		for _, name := range names {
@@ -168,15 +195,23 @@ func (p *idlePath) addIfIdle(ctx context.Context, c *client.Client, path string,
 	return true
 }
 
-// deleteIfIdle deletes a path in one transaction, which fails if data or a child has been added. The protocol cannot
-// make the transaction depend on the ACL, so deleteIfIdle reads the ACL again just before.
+// isParticipant reports whether a name is that of a lock's znode, which saves the request that would find it ephemeral.
+func isParticipant(name string) bool { return len(queueOf([]string{name}, allInfixes...)) > 0 }
+
+// deleteIfIdle deletes one path, unless it is in use.
 func deleteIfIdle(ctx context.Context, c *client.Client, path string) (deleted bool) {
 	var p idlePath
-	if c.Sync(ctx, path) != nil || !p.addIfIdle(ctx, c, path, 1) {
-		return false
-	}
+	return p.addIfIdle(ctx, c, path, 1) && c.Sync(ctx, path) == nil && p.delete(ctx, c)
+}
+
+// delete deletes the path in one transaction, which fails if data or a child has been added. The protocol cannot make the
+// transaction depend on the ACL, so it reads the ACL's version again just before. Call Sync first.
+func (p *idlePath) delete(ctx context.Context, c *client.Client) (deleted bool) {
 	var checked, plain client.Ops
 	for _, n := range p.nodes {
+		if stat, exists, err := c.Exists(ctx, n.Path); err != nil || !exists || stat != n.Stat {
+			return false
+		}
 		checked.CheckCzxid(n.Path, n.Stat.Czxid, 0).Delete(n.Path, 0)
 		plain.Delete(n.Path, 0)
 	}

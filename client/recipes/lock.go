@@ -59,6 +59,8 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) {
 
 // Do acquires the lock, calls the function 'work', and releases the lock when that returns. The function's context is
 // canceled when the lock is lost; context.Cause says why. It is also pinned to the lock's session (Client.PinSession).
+// FencedMulti and Update write with it only while the lock is held.
+//
 // The argument 'token' is the fencing token. Do returns the function's error, or why it could not acquire the lock. If
 // the lock was lost before the function returned, the error also wraps Held.Err, even if the function returned nil. If
 // the function was stopped through ctx, Do returns its error unwrapped.

@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 )
 
-// ErrUnknown means that the write of a queue or a Counter may or may not have happened: its reply was
+// ErrUnknown means that the write of a queue, a Counter, Update or FencedMulti may or may not have happened: its reply was
 // lost, and the session or the context ended before a server could tell. It wraps that reason.
 var ErrUnknown = errors.New("the outcome is unknown")
 

@@ -55,7 +55,7 @@ func Participants(ctx context.Context, c *client.Client, dir string) (holders, w
 // HasKnownName reports whether a znode's name is one that a known library gives its participants. Participants also
 // returns other ephemeral, sequential znodes, but those alone do not show that their parent is a lock.
 func HasKnownName(name string) bool {
-	return isPlainID(name) || len(queueOf([]string{name}, allInfixes...)) > 0
+	return isPlainID(name) || isParticipant(name)
 }
 
 // visibleChildren lists a folder whose path was derived from another one, and so may be invalid.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
@@ -48,7 +50,8 @@ func (q *Queue) Put(ctx context.Context, data []byte, priority int) error {
 	})
 }
 
-// Take removes and returns the first entry. If the queue is empty, it waits until ctx ends.
+// Take removes and returns the first entry. If the queue is empty, it waits until ctx ends. After it has lost entries to
+// other workers, it may be up to half a second late for the next one.
 func (q *Queue) Take(ctx context.Context) (data []byte, err error) {
 	err = writeOnce(ctx, q.c, func(ctx context.Context) error {
 		data, err = q.take(ctx)
@@ -57,28 +60,39 @@ func (q *Queue) Take(ctx context.Context) (data []byte, err error) {
 	return data, err
 }
 
-// takePage is how many entries Take lists at a time. It lists more than one, so that it can try the later entries if
-// other participants have taken the first ones.
-const takePage = 64
-
+// take tries the first entry until it wins one. All workers want that entry, and a lost attempt may be a transaction. So a worker pauses
+// after each loss, and longer after each one that has cost a transaction (design note "Competing workers spread out").
 func (q *Queue) take(ctx context.Context) ([]byte, error) {
+	var pause time.Duration
 	for {
-		page, err := q.list(ctx, "", takePage)
+		began := time.Now()
+		page, err := q.list(ctx, "", 1)
 		if err != nil {
 			return nil, err
-		}
-		for _, entry := range page.Children {
-			if data, err := q.takeEntry(ctx, entry.Name); !errors.Is(err, client.ErrNoNode) {
-				return data, err
-			}
 		}
 		if len(page.Children) == 0 {
 			if err := q.awaitEntry(ctx); err != nil {
 				return nil, err
 			}
+			continue
+		}
+		path := zpath.Child(q.path, page.Children[0].Name)
+		data, _, err := read(ctx, q.c, path)
+		if err == nil {
+			err = newOnce(q.c, q.path).do(ctx, func(ops *client.Ops) { ops.Delete(path, client.AnyVersion) })
+			pause = min(takePauseGrowth*max(pause, time.Since(began), time.Millisecond), claimPauseMax)
+		}
+		if !errors.Is(err, client.ErrNoNode) {
+			return data, err
+		}
+		if err := sleep(ctx, pause/2+rand.N(pause/2+1)); err != nil {
+			return nil, err
 		}
 	}
 }
+
+// takePauseGrowth is the factor by which a lost transaction lengthens the pauses of a Take.
+const takePauseGrowth = 4
 
 // list returns a page of the entries that sort after the given name. They are sorted by priority, and then by number.
 func (q *Queue) list(ctx context.Context, after string, limit int) (page client.Page, err error) {
@@ -107,16 +121,6 @@ func (q *Queue) awaitEntry(ctx context.Context) error {
 }
 
 func isEntry(name string) bool { return strings.HasPrefix(name, entryPrefix) }
-
-func (q *Queue) takeEntry(ctx context.Context, name string) ([]byte, error) {
-	path := zpath.Child(q.path, name)
-	data, _, err := read(ctx, q.c, path)
-	if err != nil {
-		return nil, err
-	}
-	err = newOnce(q.c, q.path).do(ctx, func(ops *client.Ops) { ops.Delete(path, client.AnyVersion) })
-	return data, err
-}
 
 // Len returns the number of entries.
 func (q *Queue) Len(ctx context.Context) (int, error) {

@@ -38,6 +38,14 @@ func retryWhileUnknown(f func() error) error {
 	}
 }
 
+// unlessOutdated drops the errors of a conditional write that a new read resolves.
+func unlessOutdated(err error) error {
+	if isConnectionError(err) || errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion) {
+		return nil
+	}
+	return err
+}
+
 // clearNotSent removes ErrNotSent from err if an earlier attempt was sent.
 func clearNotSent(err error, sent bool) error {
 	switch {

@@ -1,0 +1,58 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+
+	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/wire"
+)
+
+// Update reads the znode at path, passes its data to the function 'change', and writes what that returns, unless another client has
+// written in between. Then it begins again, so the function may be called several times. If the znode does not exist, the function gets
+// nil, and Update creates the znode and its parents. If the function fails, Update writes nothing, and returns that error.
+//
+// With the context of a lock, the write is fenced as by FencedMulti, and fails with ErrLost.
+//
+// Guarantees: the change is written exactly once, even if replies are lost. An Update that fails has written nothing, unless its error
+// is ErrUnknown.
+func Update(ctx context.Context, c *client.Client, path string, change func(data []byte) ([]byte, error)) error {
+	f, err := fenceOf(ctx, c)
+	if err != nil {
+		return err
+	}
+	return f.explain(writeOnce(ctx, c, func(ctx context.Context) error { return update(ctx, c, path, f, change) }))
+}
+
+func update(ctx context.Context, c *client.Client, path string, f fence, change func([]byte) ([]byte, error)) error {
+	write := newOnce(c, path)
+	for {
+		data, stat, err := read(ctx, c, path)
+		missing := errors.Is(err, client.ErrNoNode)
+		if err != nil && !missing {
+			return err
+		}
+		if data, err = change(data); err != nil {
+			return err
+		}
+		if missing {
+			if err := ensurePath(ctx, c, wire.Parent(path)); err != nil {
+				return err
+			}
+		}
+		err = f.explain(write.do(ctx, func(ops *client.Ops) {
+			if missing {
+				f.check(ops).Create(path, data, client.CreateOptions{})
+			} else {
+				f.check(ops).Set(path, data, stat.Version)
+			}
+		}))
+		conflict := errors.Is(err, client.ErrBadVersion) || errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNodeExists)
+		if !conflict || errors.Is(err, ErrUnknown) {
+			return err
+		}
+		if err := syncPath(ctx, c, path); err != nil { // this server may not have the other client's write yet
+			return err
+		}
+	}
+}

@@ -8,7 +8,9 @@ import (
 
 // TestPagesShowThePrograms: the pages must show the programs exactly, so that readers copy tested code.
 func TestPagesShowThePrograms(t *testing.T) {
-	for page, program := range map[string]string{"first-lock.md": "lock/main.go", "first-service.md": "service/main.go"} {
+	for program, page := range map[string]string{
+		"lock/main.go": "first-lock.md", "service/main.go": "first-service.md", "shards/main.go": "first-service.md",
+	} {
 		text, err := os.ReadFile("../docs/develop/" + page)
 		if err != nil {
 			t.Fatal(err)

@@ -43,8 +43,6 @@ func run(ctx context.Context, options client.Options, address string, out *log.L
 	ctx, fail := context.WithCancelCause(ctx)
 	var all sync.WaitGroup
 	defer all.Wait()
-	peers := recipes.NewCache(c, "/mailer/peers")
-	count := func(recipes.Change) { out.Println("peers:", len(peers.Children("/mailer/peers"))) }
 	workers := 1
 	apply := func(settings struct{ Workers int }, err error) {
 		if err != nil {
@@ -55,7 +53,15 @@ func run(ctx context.Context, options client.Options, address string, out *log.L
 		out.Println("workers:", workers, "from now on")
 	}
 	all.Go(func() { fail(recipes.Register(ctx, c, "/mailer/peers/"+address, []byte(address))) })
-	all.Go(func() { fail(peers.Run(ctx, count)) })
+	all.Go(func() {
+		for peers, err := range recipes.Members(ctx, c, "/mailer/peers") {
+			if err != nil {
+				fail(err)
+				return
+			}
+			out.Println("peers:", len(peers))
+		}
+	})
 	all.Go(func() { fail(recipes.Follow(ctx, c, "/settings/mailer", apply)) })
 
 	election := recipes.NewElection(c, "/mailer/leader", recipes.LockOptions{Identifier: address})

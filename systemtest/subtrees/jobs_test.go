@@ -90,6 +90,10 @@ var jobs = []job{
 	{name: "Lock", line: "RECIPE", anyShape: true, kazoo: true},
 	{name: "LockingQueue", line: "RECIPE", anyShape: true, kazoo: true},
 	{name: "Queue", line: "RECIPE", anyShape: true, kazoo: true},
+	{name: "ManyLocks", line: "RECIPE", anyShape: true, kazoo: true},
+	{name: "BusyQueue", line: "RECIPE", anyShape: true, kazoo: true},
+	{name: "Shards", line: "RECIPE", anyShape: true},
+	{name: "Update", line: "RECIPE", anyShape: true},
 	{name: "RWLock", line: "RECIPE", anyShape: true, kazoo: true},
 	{name: "Room", line: "RECIPE", anyShape: true},
 	{name: "Semaphore", line: "RECIPE", anyShape: true, kazoo: true},
@@ -102,6 +106,8 @@ var withoutJob = slices.Concat(
 		printwatches put quit read redo removewatches set sleep stat sync version whoami`),
 	// They are recipes that have a row.
 	strings.Fields("chat elect lock"),
+	// This recipe keeps one znode.
+	[]string{"Registration"},
 	// They work on servers and their logs, and not through requests for znodes.
 	strings.Fields(`balance bench cert completion config container elect-leader fault follow lead migrate node reconfig reload serve
 		simulate status top trace word`),

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -81,6 +82,16 @@ func (h helper) run(name string) error {
 		return errors.Join(err, listErr)
 	case "Lock":
 		return h.together(func(int) error { return h.release(recipes.NewLock(c, path, o).Acquire(ctx)) })
+	case "ManyLocks":
+		return h.holdMany()
+	case "BusyQueue":
+		return h.takeTogether()
+	case "Shards":
+		return h.ownAll()
+	case "Update":
+		return h.inTurn(func(int) error {
+			return recipes.Update(ctx, c, path, func([]byte) ([]byte, error) { return []byte("x"), nil })
+		})
 	case "RWLock":
 		return h.together(func(i int) error {
 			l := recipes.NewRWLock(c, path, o)
@@ -111,6 +122,49 @@ func (h helper) run(name string) error {
 		})
 	}
 	return fmt.Errorf("no helper is called %s", name)
+}
+
+// holdMany takes n locks on new paths, and then releases them.
+func (h helper) holdMany() error {
+	held := make([]*recipes.Held, h.n)
+	err := h.inTurn(func(i int) (err error) {
+		held[i], err = recipes.NewLock(h.c, fmt.Sprint(h.path, "/", i), recipes.LockOptions{}).Acquire(h.ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return h.inTurn(func(i int) error { return held[i].Release(h.ctx) })
+}
+
+// takeTogether lets n workers take three entries each from a full queue.
+func (h helper) takeTogether() error {
+	const each = 3
+	q := recipes.NewQueue(h.c, h.path)
+	if err := parallel.UntilError(each*h.n, 1, func(int) error { return q.Put(h.ctx, []byte("x"), 100) }); err != nil {
+		return err
+	}
+	return parallel.UntilError(each*h.n, h.n, func(int) error {
+		_, err := q.Take(h.ctx)
+		return err
+	})
+}
+
+// ownAll runs an instance until it owns all of n partitions.
+func (h helper) ownAll() error {
+	ctx, stop := context.WithCancel(h.ctx)
+	defer stop()
+	var owned atomic.Int64
+	err := recipes.NewShards(h.c, h.path, h.n, "").Run(ctx, func(context.Context, int, int64) error {
+		if owned.Add(1) == int64(h.n) {
+			stop()
+		}
+		return nil
+	})
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	return err
 }
 
 // walk is the yardstick: it reads /app level by level, with n requests for each znode and 256 in flight.

@@ -56,6 +56,16 @@ elif name == "Group":
     list(zk.Party(path))
 elif name == "Lock":
     together(lambda _: hold(zk.Lock(path)))
+elif name == "ManyLocks":
+    locks = [zk.Lock(f"{path}/{i}") for i in range(n)]
+    for lock in locks:
+        lock.acquire()
+    for lock in locks:
+        lock.release()
+elif name == "BusyQueue":
+    for _ in range(3 * n):
+        zk.Queue(path).put(b"x")
+    together(lambda _: [zk.Queue(path).get() for _ in range(3)])
 elif name == "RWLock":
     together(lambda i: hold((zk.ReadLock, zk.WriteLock)[i % 2](path)))
 elif name == "Semaphore":

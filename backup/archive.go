@@ -30,8 +30,8 @@ const (
 type Server interface {
 	// Applied returns the last committed transaction.
 	Applied() zxid.Zxid
-	// ReadLog returns the encoded records that follow the given zxid.
-	ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error)
+	// ReadLog returns the encoded records that follow the given position.
+	ReadLog(after wal.Position, maxBytes int) ([]byte, error)
 }
 
 // Archive is a continuous backup: a snapshot to which later transactions are added.
@@ -147,7 +147,7 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 		if a.sender != nil && a.log.Bytes() >= waitingMax {
 			return ErrFull
 		}
-		raw, err := from.ReadLog(a.log.Last(), readBytes)
+		raw, err := from.ReadLog(wal.Position{Zxid: a.log.Last(), Chain: a.log.LastChain()}, readBytes)
 		if err != nil {
 			return err
 		}

@@ -30,7 +30,6 @@ func (c Continuous) Run(ctx context.Context, from Cluster) error {
 type archiver struct {
 	*maker
 	source    Source
-	sourceDir string
 	freshness freshness
 
 	current   *archive
@@ -71,21 +70,21 @@ var errArchiveIncomplete = errors.New("the last transactions may be missing")
 
 // archive follows the cluster and archives its transactions, until ctx or the source ends.
 func (m *maker) archive(ctx context.Context) (err error) {
-	from, dir, remove, err := m.startSource(ctx)
+	from, remove, err := m.startSource(ctx)
 	if err != nil {
 		return err
 	}
 	defer remove()
-	a := archiver{maker: m, source: from, sourceDir: dir}
+	a := archiver{maker: m, source: from}
+	a.freshness.arrivals = make(chan struct{}, 1)
 	defer func() {
-		m.learnMembers(a.source)
+		m.learnMembers(ctx, a.source)
 		err = errors.Join(err, a.source.Close())
 	}()
-	// graceCtx ends shutdownGrace later than ctx, which leaves time to send what is not in the folder yet.
-	graceCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	archiving, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer a.retention.running.Wait()
 	defer cancel()
-	defer context.AfterFunc(ctx, func() { time.AfterFunc(shutdownGrace, cancel) })()
+	graceCtx := withGrace(archiving, ctx)
 
 	first := a.add(ctx, graceCtx)
 	if first.err != nil {
@@ -113,7 +112,16 @@ func (m *maker) archive(ctx context.Context) (err error) {
 	return err
 }
 
-// run archives until ctx ends.
+// withGrace returns a context that ends with its parent, or shutdownGrace later than the job. That leaves time to archive what is
+// not in the folder yet.
+func withGrace(parent, job context.Context) context.Context {
+	ctx, cancel := context.WithCancel(parent)
+	stop := context.AfterFunc(job, func() { time.AfterFunc(shutdownGrace, cancel) })
+	context.AfterFunc(ctx, func() { stop() })
+	return ctx
+}
+
+// run archives until ctx or the source ends.
 func (a *archiver) run(ctx, graceCtx context.Context) error {
 	everySecond, due := time.NewTicker(time.Second), time.NewTimer(a.Every)
 	defer everySecond.Stop()
@@ -131,6 +139,7 @@ func (a *archiver) run(ctx, graceCtx context.Context) error {
 			if err := a.checkFreshness(ctx); err != nil {
 				return err
 			}
+		case <-a.freshness.arrivals:
 		case <-due.C:
 			if a.next != nil {
 				due.Reset(addRetryDelay) // the previous backup has not reached the folder yet
@@ -150,7 +159,7 @@ func (a *archiver) run(ctx, graceCtx context.Context) error {
 				due.Reset(addRetryDelay)
 			}
 		case <-a.source.Done():
-			return errors.New("the follower ended")
+			return nil // closing it returns the cause
 		case <-ctx.Done():
 			return nil
 		}
@@ -158,7 +167,7 @@ func (a *archiver) run(ctx, graceCtx context.Context) error {
 }
 
 // add starts a new backup, to which transactions can be appended. It first waits until a quorum has confirmed that the
-// follower is up to date. It fails if the folder cannot be listed, so that no new backup starts during an outage of the
+// state is up to date. It fails if the folder cannot be listed, so that no new backup starts during an outage of the
 // store. If one did, both the old and the new archive would have to buffer, and later send, everything that the cluster
 // writes.
 func (a *archiver) add(ctx, graceCtx context.Context) addResult {
@@ -166,15 +175,10 @@ func (a *archiver) add(ctx, graceCtx context.Context) addResult {
 	if err != nil {
 		return addResult{err: err}
 	}
-	proof, err := a.source.Confirm(ctx)
+	state, err := a.source.Load(ctx)
 	if err != nil {
 		return addResult{err: err}
 	}
-	state, err := LoadRunning(ctx, a.sourceDir, proof.Zxid)
-	if err != nil {
-		return addResult{err: err}
-	}
-	state.Confirmed = proof.At
 	if err := a.admit(ctx, &state, list); err != nil {
 		return addResult{err: err}
 	}
@@ -256,7 +260,7 @@ func (a *archiver) abandon(target *archive, end zxid.Zxid, why error) {
 func (a *archiver) report(target *archive, err error) {
 	switch {
 	case err != nil && a.problems.Allow():
-		a.Report(fmt.Sprintf("new transactions are not archived, but the follower keeps some time of them: %v; trying again", err))
+		a.Report(fmt.Sprintf("new transactions are not archived, but they remain available for a while: %v; trying again", err))
 	case err == nil && target == a.current && a.problems.Reset():
 		a.Report("transactions are archived again")
 	}
@@ -274,7 +278,7 @@ func (a *archiver) finish(ctx, graceCtx context.Context) error {
 		}
 		err = errors.Join(err, a.follow(graceCtx))
 		for err == nil && a.current.Last() < proof.Zxid {
-			time.Sleep(time.Millisecond) // the follower's disk may not have them yet
+			time.Sleep(time.Millisecond) // the source's disk may not have them yet
 			err = errors.Join(a.follow(graceCtx), graceCtx.Err())
 		}
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/backup/pull"
+	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/testkit/storetest"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/storage/wal"
@@ -56,7 +58,7 @@ func (c *fakeCluster) write(n int) zxid.Zxid {
 }
 
 func (c *fakeCluster) cluster() Cluster {
-	return Cluster{Name: "the cluster", Follow: func(_ context.Context, _ []string, dir string, admitted func()) (Source, error) {
+	return Cluster{Name: "the cluster", Open: func(_ context.Context, _ []string, dir string, admitted func()) (Source, error) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if c.unreachable {
@@ -74,11 +76,11 @@ func (c *fakeCluster) Applied() zxid.Zxid {
 	return c.h.Applied()
 }
 
-func (c *fakeCluster) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
+func (c *fakeCluster) ReadLog(after wal.Position, maxBytes int) ([]byte, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case after < c.trimmedTo:
+	case after.Zxid < c.trimmedTo:
 		return nil, wal.ErrTrimmed
 	case c.logLags:
 		return nil, nil
@@ -113,11 +115,25 @@ func (c *fakeCluster) KeepConfirming(ctx context.Context, confirmed func(Proof))
 	}
 }
 
-func (*fakeCluster) Stranded(context.Context, []string) bool { return false }
-func (*fakeCluster) Addresses(given []string) []string       { return given }
-func (*fakeCluster) WaitsForSpace() bool                     { return false }
-func (*fakeCluster) Done() <-chan struct{}                   { return nil }
-func (*fakeCluster) Close() error                            { return nil }
+func (c *fakeCluster) Load(ctx context.Context) (Loaded, error) {
+	proof, err := c.Confirm(ctx)
+	if err != nil {
+		return Loaded{}, err
+	}
+	state, err := LoadRunning(ctx, c.dir, proof.Zxid)
+	state.Confirmed = proof.At
+	return state, err
+}
+
+func (c *fakeCluster) LoadAndClose(ctx context.Context) (Loaded, error) { return c.Load(ctx) }
+func (*fakeCluster) Stranded(context.Context) error                     { return nil }
+func (*fakeCluster) Members() *pull.Members                             { return pull.NewMembers(noAddresses{}) }
+func (*fakeCluster) Done() <-chan struct{}                              { return nil }
+func (*fakeCluster) Close() error                                       { return nil }
+
+type noAddresses struct{ remote.Cluster }
+
+func (noAddresses) Addresses() []string { return nil }
 
 // journal is a folder, with what its jobs have said about it.
 type journal struct {
@@ -379,7 +395,7 @@ func TestNothingIsDeletedUntilTheStoreHasTheNewArchive(t *testing.T) {
 	folder, _ := openStore(t, quickRetries)
 	j, c := &journal{t: t, folder: folder}, newFakeCluster()
 	c.dir = t.TempDir()
-	a := archiver{maker: &maker{Job: j.job(1)}, source: c, sourceDir: c.dir}
+	a := archiver{maker: &maker{Job: j.job(1)}, source: c}
 	a.freshness.record(Proof{})
 	add := func() *archive {
 		added := a.add(t.Context(), t.Context())

@@ -16,6 +16,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/testkit/storetest"
 	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/storage/wal"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -60,9 +61,9 @@ func (h *history) state(n int) Loaded {
 
 func (h *history) Applied() zxid.Zxid { return h.records[h.applied-1].Zxid }
 
-func (h *history) ReadLog(after zxid.Zxid, _ int) (raw []byte, err error) {
+func (h *history) ReadLog(after wal.Position, _ int) (raw []byte, err error) {
 	for _, r := range h.records {
-		if r.Zxid > after {
+		if r.Zxid > after.Zxid {
 			raw = append(raw, r.Raw...)
 		}
 	}

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -14,9 +13,10 @@ import (
 // concurrent use.
 type freshness struct {
 	latestProof      atomic.Pointer[confirmation]
+	arrivals         chan struct{} // gets a value when there is a new proof
 	warnings         loglimit.Limiter
 	lastLeaderCheck  time.Time // when the servers were last asked for their leader
-	leaderlessChecks int       // checks in a row in which the servers had a leader, but the follower did not follow it
+	leaderlessChecks int       // checks in a row in which the servers had a leader, but the source got nothing
 }
 
 type confirmation struct {
@@ -24,21 +24,28 @@ type confirmation struct {
 	arrived time.Time
 }
 
-func (f *freshness) record(p Proof)        { f.latestProof.Store(&confirmation{p, time.Now()}) }
+func (f *freshness) record(p Proof) {
+	f.latestProof.Store(&confirmation{p, time.Now()})
+	select {
+	case f.arrivals <- struct{}{}:
+	default:
+	}
+}
+
 func (f *freshness) latest() *confirmation { return f.latestProof.Load() }
 
 const (
 	// unconfirmedMax is how long a backup may go without a quorum's confirmation before the job warns. It is longer
 	// than a normal leader election.
 	unconfirmedMax = 3 * time.Second
-	// The job gives up on its follower if, in leaderlessChecksMax checks in a row, the servers have a leader that
-	// the follower does not follow. The checks are leaderCheckEvery apart.
+	// The job gives up on its source if that is stranded in leaderlessChecksMax checks in a row.
+	// The checks are leaderCheckEvery apart.
 	leaderCheckEvery    = 5 * time.Second
 	leaderlessChecksMax = 3
 )
 
-// checkFreshness warns for as long as no quorum confirms the backup. It returns an error if only a new follower can
-// help. During an outage of the cluster it keeps the existing follower, which can catch up afterwards without a gap in
+// checkFreshness warns for as long as no quorum confirms the backup. It returns an error if only a new source can
+// help. During an outage of the cluster it keeps the existing source, which can catch up afterwards without a gap in
 // the archive.
 func (a *archiver) checkFreshness(ctx context.Context) error {
 	f, report := &a.freshness, a.Report
@@ -58,10 +65,10 @@ func (a *archiver) checkFreshness(ctx context.Context) error {
 		return nil
 	}
 	f.lastLeaderCheck = time.Now()
-	if !a.source.Stranded(ctx, a.source.Addresses(a.members)) {
+	if err := a.source.Stranded(ctx); err == nil {
 		f.leaderlessChecks = 0
 	} else if f.leaderlessChecks++; f.leaderlessChecks == leaderlessChecksMax {
-		return errors.New("the servers have a leader, but the follower cannot follow it: they may be a new cluster, or have moved")
+		return err
 	}
 	return nil
 }

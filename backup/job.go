@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/backup/pull"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
@@ -45,8 +46,9 @@ type maker struct {
 	dataDir   string // empty if the job follows a cluster
 	treeBytes int64  // the estimated snapshot size of the last state loaded; 0 until one is loaded
 
-	cluster Cluster
-	members []string // the cluster's servers, and the addresses of all members that a Source has known
+	cluster    Cluster
+	keepsFiles bool     // the latest Source needs space in the folder
+	members    []string // the cluster's servers, and the addresses of all members that a Source has known
 	// announcesStart is set until a repeating job has succeeded, and after a failure. A backup may take long, so the job
 	// then says early that it has begun.
 	announcesStart bool
@@ -103,6 +105,9 @@ func (m *maker) repeat(ctx context.Context, period time.Duration, work func(cont
 			return nil
 		case err != nil:
 			pause = min(retry, period)
+			if errors.Is(err, pull.ErrOtherHistory) { // no backup has the new history yet
+				pause = min(time.Second, period)
+			}
 			retry = min(2*retry, retryDelayMax)
 			m.Report(fmt.Sprintf("backup failed, next try in %s: %s", pause, wording.Explain(err)))
 		default:

@@ -2,30 +2,29 @@ package backup
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"path/filepath"
-	"runtime/debug"
-	"syscall"
+	"slices"
 
+	"github.com/zabkeeper/zabkeeper/backup/pull"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// Source is a running copy of a cluster, from which backups are taken. It keeps its state in a data directory on this
-// machine.
+// Source is a link to a running cluster, from which backups are taken.
 type Source interface {
 	Server
-	// Confirm waits until a quorum has confirmed that the copy has every write that was acknowledged before the call.
+	// Load returns a state with every write that was acknowledged before the call, which a quorum has confirmed.
+	Load(context.Context) (Loaded, error)
+	// LoadAndClose is Load and Close, in the order that needs less memory.
+	LoadAndClose(context.Context) (Loaded, error)
+	// Confirm waits until a quorum has confirmed that Applied includes every write that was acknowledged before the call.
 	Confirm(context.Context) (Proof, error)
-	// KeepConfirming passes on a new proof about once a second while a quorum answers, until the context ends.
+	// KeepConfirming passes on a new proof at least once a second while a quorum answers, until the context ends.
 	KeepConfirming(context.Context, func(Proof))
-	// Stranded reports whether one of these servers serves clients, while the copy has no leader.
-	Stranded(ctx context.Context, servers []string) bool
-	// Addresses returns the given client addresses, followed by those of the other members.
-	Addresses(given []string) []string
-	// WaitsForSpace reports whether the copy's disk is full.
-	WaitsForSpace() bool
-	// Done is closed if the copy fails.
+	// Stranded returns an error if the servers have a leader, but this Source gets nothing from them.
+	Stranded(context.Context) error
+	Members() *pull.Members
+	// Done is closed if the Source fails. Close then returns why.
 	Done() <-chan struct{}
 	Close() error
 }
@@ -35,62 +34,51 @@ type Cluster struct {
 	Name    string   // for messages
 	Servers []string // the client addresses that the user has named
 	Asker   remote.Asker
-	// Follow starts a Source in a new data directory, and waits until it has caught up. It finds the cluster at the given
-	// servers, and calls 'admitted' as soon as a leader has accepted it.
-	Follow func(ctx context.Context, servers []string, dir string, admitted func()) (Source, error)
+	// Open returns a Source, which may keep files in a new directory with the given name. It finds the cluster at the given
+	// servers, and calls 'admitted' as soon as they have accepted it.
+	Open func(ctx context.Context, servers []string, dir string, admitted func()) (Source, error)
 }
 
-// startSource starts a Source in a temporary directory of the folder. The caller must close the Source, and
-// then call 'remove'.
-func (m *maker) startSource(ctx context.Context) (from Source, dir string, remove func(), err error) {
+// startSource opens a Source, with a temporary directory in the folder. The caller must close the Source, and then call 'remove'.
+func (m *maker) startSource(ctx context.Context) (from Source, remove func(), err error) {
 	parent, remove, err := m.Folder.Unfinished()
 	if err != nil {
-		return nil, "", nil, err
+		return nil, nil, err
 	}
-	dir = filepath.Join(parent, "follower")
-	from, err = m.cluster.Follow(ctx, m.members, dir, func() {
+	from, err = m.cluster.Open(ctx, m.members, filepath.Join(parent, "follower"), func() {
 		if m.announcesStart {
 			m.Report("reading from the cluster") // the Ansible collection waits for these words
 		}
 	})
+	_, isPulled := from.(*pulled)
+	m.keepsFiles = err == nil && !isPulled || vfs.LacksSpace(err)
 	if err != nil {
 		remove()
-		return nil, "", nil, err
+		return nil, nil, err
 	}
-	return from, dir, remove, nil
+	m.learnMembers(ctx, from)
+	return from, remove, nil
 }
 
-// learnMembers lets later attempts use every member, so that the backup does not depend on the server that the user has
-// named.
-func (m *maker) learnMembers(from Source) {
-	if known := from.Addresses(m.cluster.Servers); len(known) > len(m.cluster.Servers) {
-		m.members = known
+// learnMembers lets the later attempts of a repeating job use every member, so that the backup does not depend on the server that
+// the user has named.
+func (m *maker) learnMembers(ctx context.Context, from Source) {
+	if m.Every == 0 {
+		return
+	}
+	for _, address := range from.Members().Reachable(ctx) {
+		if !slices.Contains(m.members, address) {
+			m.members = append(slices.Clip(m.members), address)
+		}
 	}
 }
 
 // loadCluster returns the newest state of the cluster.
-func (m *maker) loadCluster(ctx context.Context) (state Loaded, err error) {
-	from, dir, remove, err := m.startSource(ctx)
+func (m *maker) loadCluster(ctx context.Context) (Loaded, error) {
+	from, remove, err := m.startSource(ctx)
 	if err != nil {
-		return state, err
+		return Loaded{}, err
 	}
 	defer remove()
-	proof, err := from.Confirm(ctx)
-	diskFull := from.WaitsForSpace()
-	m.learnMembers(from)
-	// Close the source before loading its files, so that only one tree is in memory at a time.
-	if err = errors.Join(err, from.Close()); err != nil {
-		return state, err
-	}
-	// Free the source's tree now. The garbage collector on its own would keep it in memory until the next tree is
-	// almost completely loaded.
-	debug.FreeOSMemory()
-	if state, err = LoadCommitted(dir); err == nil && state.Zxid < proof.Zxid {
-		err = fmt.Errorf("the follower's files end at %s, before %s; try again", state.Zxid, proof.Zxid)
-		if diskFull {
-			err = syscall.ENOSPC
-		}
-	}
-	state.Confirmed = proof.At
-	return state, err
+	return from.LoadAndClose(ctx)
 }

@@ -41,15 +41,21 @@ func (m *maker) spaceNeeded(ctx context.Context) string {
 	if m.dataDir != "" {
 		return wording.ByteText(m.treeBytes)
 	}
-	var trees, logBytes int64 = singleTrees, singleLogBytes
-	if m.continuous {
+	var trees, logBytes int64 = 1, segmentBytes
+	switch {
+	case m.keepsFiles && m.continuous:
 		trees, logBytes = continuousTrees, continuousLogBytes
+	case m.keepsFiles:
+		trees, logBytes = singleTrees, singleLogBytes
 	}
 	for _, address := range m.members {
 		s := m.cluster.Asker.Server(ctx, address)
 		if s.Self != nil && s.Self.Serving && s.Self.Figures != nil {
 			return wording.ByteText(trees*snapshotBytes(s.Znodes, s.Self.Figures.DataBytes) + logBytes)
 		}
+	}
+	if trees == 1 {
+		return "the size of the tree plus " + wording.ByteText(logBytes)
 	}
 	return fmt.Sprintf("%d times the size of the tree plus %s", trees, wording.ByteText(logBytes))
 }

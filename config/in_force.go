@@ -43,7 +43,15 @@ func describe(key string, value any) inforce.Setting {
 		}
 	case []string:
 		// No list depends on its order, so the order must not count as a difference.
-		s.Value = "[" + strings.Join(quoted(slices.Sorted(slices.Values(v))), ", ") + "]"
+		v = slices.Sorted(slices.Values(v))
+		for i, entry := range v {
+			if login, isDigest := strings.CutPrefix(entry, "digest:"); isDigest {
+				user, _, _ := strings.Cut(login, ":")
+				v[i] = "digest:" + user + ":(secret)"
+				s.Hidden += strconv.Quote(entry)
+			}
+		}
+		s.Value = "[" + strings.Join(quoted(v), ", ") + "]"
 	case string:
 		s.Value = strconv.Quote(v)
 		if v != "" && (isSecret(key) || key == "super_digest") {

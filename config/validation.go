@@ -7,11 +7,13 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
+	"github.com/zabkeeper/zabkeeper/internal/security/access"
 )
 
 // Validate checks settings that depend on each other or on the node table t, which may be nil. It
@@ -47,6 +49,11 @@ func (c *Config) Validate(t *Table) Problems {
 	}
 	if d := c.SuperDigest; d != "" && !strings.Contains(d, ":") {
 		p.add("", 0, "super_digest", "not super:DIGEST", "write super: and the digest of the password")
+	}
+	for i, user := range c.BackupUsers { // an entry may contain a password, so it is not quoted
+		if m, err := access.ParseMember(user); err != nil || !slices.Contains([]string{"sasl", "x509", "digest"}, m.Scheme) {
+			p.add("", 0, fmt.Sprintf("backup_users: entry %d", i+1), "not a login", `write "sasl:USER", "x509:SUBJECT" or "digest:USER:HASH"`)
+		}
 	}
 	for _, w := range c.FourLetterWords {
 		if w != "*" && len(w) != 4 {

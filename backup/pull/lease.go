@@ -137,7 +137,7 @@ func (l *Lease) dial(ctx context.Context, network, address string) (net.Conn, er
 	if next == address {
 		return l.members.dial(ctx, network, next)
 	}
-	if _, err := l.members.probe(ctx, next); err != nil {
+	if err := l.members.probe(ctx, next); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)

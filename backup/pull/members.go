@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +24,7 @@ const probeTimeout = 2 * time.Second
 type Members struct {
 	cluster remote.Cluster
 	contact atomic.Pointer[remote.Self] // the latest reply of a server that has a leader
+	learned atomic.Pointer[time.Time]   // when Learn was last called
 }
 
 // NewMembers returns Members that know only the addresses that the user has named.
@@ -39,9 +41,17 @@ func (m *Members) Addresses() []string {
 
 var errNoLeader = errors.New("the server has no leader")
 
-// probe asks a server about itself, and learns the members from it. It fails for a server of another cluster, which must get
-// neither a login nor a token.
-func (m *Members) probe(ctx context.Context, address string) (*remote.Self, error) {
+// probe is check, and learns the members from the server.
+func (m *Members) probe(ctx context.Context, address string) error {
+	self, err := m.check(ctx, address)
+	if err == nil {
+		m.contact.Store(self)
+	}
+	return err
+}
+
+// check asks a server about itself. It fails for a server of another cluster, which must get neither a login nor a token.
+func (m *Members) check(ctx context.Context, address string) (*remote.Self, error) {
 	asker := m.cluster.Asker()
 	asker.Timeout = probeTimeout
 	self, err := asker.Self(ctx, address)
@@ -59,7 +69,6 @@ func (m *Members) probe(ctx context.Context, address string) (*remote.Self, erro
 	case !contact.SameCluster(self):
 		return nil, errors.New("from here, a member's address leads to another cluster")
 	}
-	m.contact.Store(self)
 	return self, nil
 }
 
@@ -71,7 +80,40 @@ func (m *Members) dial(ctx context.Context, network, address string) (net.Conn, 
 }
 
 // Learn asks the server at an address for the members. Without an answer, the known ones remain.
-func (m *Members) Learn(ctx context.Context, address string) { _, _ = m.probe(ctx, address) }
+func (m *Members) Learn(ctx context.Context, address string) {
+	m.learned.Store(new(time.Now()))
+	_ = m.probe(ctx, address)
+}
+
+// refreshEvery is how old the list of members may get.
+const refreshEvery = 10 * time.Second
+
+// Refresh asks the last server again, unless that was done recently.
+func (m *Members) Refresh(ctx context.Context) {
+	if contact, last := m.contact.Load(), m.learned.Load(); contact != nil && (last == nil || time.Since(*last) > refreshEvery) {
+		m.Learn(ctx, contact.Address)
+	}
+}
+
+// answering returns the replies of the cluster's servers that have a leader.
+func (m *Members) answering(ctx context.Context) []*remote.Self {
+	addresses := m.Addresses()
+	replies := make([]*remote.Self, len(addresses))
+	var all sync.WaitGroup
+	for i, address := range addresses {
+		all.Go(func() { replies[i], _ = m.check(ctx, address) })
+	}
+	all.Wait()
+	return slices.DeleteFunc(replies, func(s *remote.Self) bool { return s == nil })
+}
+
+// Reachable returns the addresses at which this cluster answers from here, with a leader.
+func (m *Members) Reachable(ctx context.Context) (addresses []string) {
+	for _, self := range m.answering(ctx) {
+		addresses = append(addresses, self.Address)
+	}
+	return addresses
+}
 
 // addMembers returns the given addresses, followed by the members' client addresses. A member's row may lack its
 // TLS port. So a given port that appears in no row is also tried at each member's host.

@@ -25,7 +25,7 @@ var (
 	// ErrNoServer says that no server has answered for a while. The Reader remains usable.
 	ErrNoServer = errors.New("no server with a leader answers")
 
-	errNoRight  = remote.NotOperator(errors.New("only operators and the logins in backup_users may copy the data"))
+	errNoRight  = remote.NotOperator(errors.New("permission denied, because only operators and the logins in backup_users may copy the data"))
 	errNeedsTLS = errors.New("the servers encrypt their data, and send it to another machine only with TLS: " +
 		"add --ca and --cert, or run this on a server's machine")
 )
@@ -102,13 +102,42 @@ func (r *Reader) Close() {
 	r.closing.Wait()
 }
 
-// Addresses returns the addresses that the user has named, followed by those of the members.
-func (r *Reader) Addresses() []string { return r.members.Addresses() }
+// Members returns the addresses that the Reader knows.
+func (r *Reader) Members() *Members { return r.members }
+
+// LacksFailover reports whether the Reader depends on its first server, because the other members refuse it, or cannot be
+// reached from that server's own machine. It must be the first call after Open.
+func (r *Reader) LacksFailover(ctx context.Context) bool {
+	first := r.members.contact.Load()
+	if first == nil || len(first.Ensemble()) < 2 {
+		return false
+	}
+	lacks := r.lease != nil
+	for _, other := range r.members.answering(ctx) {
+		if other.Number == first.Number {
+			continue
+		}
+		c, err := connect(ctx, r.members, other.Address, r.token)
+		if err == nil {
+			_, err = c.ask(ctx, wire.CopyRequest{Part: wire.CopyList}, nil)
+			c.close()
+		}
+		if err == nil {
+			return false
+		}
+		lacks = true
+	}
+	return lacks
+}
+
+// IsRefusal reports whether the servers do not let this client copy their data.
+func IsRefusal(err error) bool {
+	return errors.Is(err, ErrUnsupported) || errors.Is(err, errNoRight) || errors.Is(err, errNeedsTLS)
+}
 
 // isVerdict reports whether an error is a server's answer, which it would give again.
 func isVerdict(err error) bool {
-	verdicts := []error{ErrOtherHistory, ErrRemoved, ErrUnsupported, errNoRight, errNeedsTLS}
-	return slices.ContainsFunc(verdicts, func(verdict error) bool { return errors.Is(err, verdict) })
+	return IsRefusal(err) || errors.Is(err, ErrOtherHistory) || errors.Is(err, ErrRemoved)
 }
 
 // do calls fn with one server after the other, until it succeeds. It gives up once all have been tried, if one has given a
@@ -131,7 +160,7 @@ func (r *Reader) do(ctx context.Context, patience time.Duration, fn func(*connec
 			giveUpAt = time.Now().Add(patience)
 		}
 		switch {
-		case isVerdict(err) && (verdict == nil || errors.Is(err, ErrRemoved) || errors.Is(err, ErrOtherHistory)):
+		case isVerdict(err) && (verdict == nil || !IsRefusal(err)):
 			verdict = err
 		case err != nil:
 			failure = err
@@ -169,7 +198,7 @@ func (r *Reader) server(ctx context.Context, tried map[string]bool) (*connection
 		return nil, nil
 	}
 	r.last, tried[all[0]] = all[0], true
-	if _, err := r.members.probe(ctx, r.last); err != nil {
+	if err := r.members.probe(ctx, r.last); err != nil {
 		return nil, err
 	}
 	c, err := connect(ctx, r.members, r.last, r.token)

@@ -98,5 +98,8 @@ func (r *Reader) Confirm(ctx context.Context, known wal.Position) (head wal.Posi
 		}
 		return err
 	})
+	if err == nil {
+		r.members.Refresh(ctx)
+	}
 	return head, err
 }

@@ -48,3 +48,15 @@ func TestBackupTokenAdmitsOnlyCommandsThatProveIt(t *testing.T) {
 	e.SetBackupToken(replica.Token{2})
 	require.Equal(t, roster.Uninvited, permission(roster.HelperNumbers, token.Proof(directory)), "the token was replaced")
 }
+
+func TestBackupTokenMayCopy(t *testing.T) {
+	e := bootMachine(t, vfs.NewMemory(), nil, tableRow(1), tableRow(2), tableRow(3)).e
+	token := replica.Token{1}
+	invitation := e.BackupInvitation(7, token.SessionProof(7))
+	require.False(t, e.AdmitsBackup(invitation), "no token is set")
+	e.SetBackupToken(token)
+	require.True(t, e.AdmitsBackup(invitation))
+	require.Empty(t, e.BackupInvitation(8, token.SessionProof(7)), "another session's proof")
+	e.SetBackupToken(replica.Token{2})
+	require.False(t, e.AdmitsBackup(invitation), "the token was replaced")
+}

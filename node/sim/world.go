@@ -25,6 +25,7 @@ type World struct {
 	others        []*client // clients with special users (see the type user), which do not use clientModel
 	sessionHolder *client   // the client in the field 'others' that only holds a short session; may be nil
 	tables        []table   // the node tables that operators have written
+	puller        *puller   // nil unless the run has a backup
 	migrator      *migrator // nil unless the run begins with a migration
 	check         *checker
 	changes       changes
@@ -83,7 +84,9 @@ type Result struct {
 	pauses       pauses
 	moves        int
 	keeperRounds int
-	removals     int
+
+	pulledRecords, pulledSnapshots int
+	removals                       int
 }
 
 // randomStream returns the random generator with this number for the run's seed.
@@ -129,6 +132,7 @@ func Run(seed uint64, o Options) Result {
 		w.startTenants()
 	}
 	w.maybeSwitchFormat()
+	w.maybeStartPuller()
 	if w.params.sidecars.resultBytes > 0 {
 		w.startSidecars()
 	}
@@ -160,6 +164,9 @@ func Run(seed uint64, o Options) Result {
 		moves:        w.check.moves,
 		keeperRounds: w.format.rounds,
 		removals:     w.removals,
+	}
+	if w.puller != nil {
+		res.pulledRecords, res.pulledSnapshots = w.puller.records, w.puller.snapshots
 	}
 	if w.err != nil {
 		res.FailedAt = res.Seconds

@@ -14,42 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 )
 
-var (
-	errNoLeader  = errors.New("the cluster has no leader; see 'zabkeeper status'")
-	errReplacing = errors.New("this command works only after the switch from ZooKeeper; " +
-		"'zabkeeper status' names the next step. Until then, keep backing up ZooKeeper's files")
-)
-
 // pollEvery is how often a starting follower looks for a leader.
 const pollEvery = 50 * time.Millisecond
-
-// awaitElection returns an error if the cluster has no leader for longer than an election takes.
-func awaitElection(ctx context.Context, cluster remote.Cluster) error {
-	for began := time.Now(); ; time.Sleep(pollEvery) {
-		err := checkHasLeader(ctx, cluster)
-		if err == nil || time.Since(began) > remote.ElectionTimeout || ctx.Err() != nil {
-			return err
-		}
-	}
-}
-
-// checkHasLeader returns nil if one of the servers is the leader or knows the leader. It also returns nil if no server
-// answers.
-func checkHasLeader(ctx context.Context, cluster remote.Cluster) (problem error) {
-	for _, address := range cluster.Addresses() {
-		self, err := cluster.Asker().Self(ctx, address)
-		switch {
-		case err != nil: // join.Reach reports servers that do not answer
-		case self.Leader != 0 || self.Serving:
-			return nil
-		case self.Zxid == "" && len(self.Members) > 0: // a stand-in for ZooKeeper lists members, but no zxid
-			problem = errReplacing
-		default:
-			problem = errNoLeader
-		}
-	}
-	return problem
-}
 
 // findLeaderTimeout is how long a follower may look for the leader before it fails and says why it has found none.
 const findLeaderTimeout = time.Minute

@@ -5,46 +5,63 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/backup/pull"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 	"github.com/zabkeeper/zabkeeper/server/internal/encryption"
 	"github.com/zabkeeper/zabkeeper/server/internal/join"
 )
 
+// Request says which cluster to follow, and with which keys.
+type Request struct {
+	Cluster remote.Cluster
+	Data    string    // a new directory for the copy
+	Errors  io.Writer // for warnings, and the errors that the follower's node logs
+	Host    string    // this machine's address for the cluster; "" for the one that reaches it
+
+	TLS       encryption.Flag
+	ServerTLS *config.ServerTLS // replaces TLS for the servers' ports; may be nil
+	Login     *peerlogin.Login  // may be nil
+
+	// OnAdmitted is called when a leader has admitted the follower, which then copies the data. It may be nil.
+	OnAdmitted func()
+}
+
 // Follower is a running copy of a cluster.
 type Follower struct {
 	*node.Node
-	lease   *lease
+	dir     string
+	members *pull.Members
+	lease   *pull.Lease // nil if the user has given a token
 	contact *join.Contact
 }
 
 // Start starts a Follower, and waits until it has every write that was acknowledged before the call.
-func Start(ctx context.Context, r Request) (*Follower, error) {
-	cluster, handshakeErr := r.encrypt(ctx)
-	if err := awaitElection(ctx, cluster); err != nil {
+func Start(ctx context.Context, r Request) (_ *Follower, err error) {
+	f := &Follower{dir: r.Data, members: pull.NewMembers(r.Cluster)}
+	if f.contact, err = join.Reach(ctx, r.Cluster, nil); err != nil {
 		return nil, err
 	}
-	lease := startLease(ctx, cluster)
-	contact, err := join.Reach(ctx, cluster, handshakeErr)
-	var o *node.Options
-	if err == nil {
-		o, err = r.nodeOptions(ctx, contact, lease)
+	f.members.Learn(ctx, f.contact.Self.Address)
+	if os.Getenv(join.TokenVariable) == "" {
+		f.lease = pull.StartLease(ctx, f.members) // a refusal is no error, because a leader may admit it in another way
 	}
-	var n *node.Node
+	o, err := r.nodeOptions(ctx, f.contact, f.lease)
 	if err == nil {
-		n, err = open(*o, contact)
+		f.Node, err = open(*o, f.contact)
 	}
 	if err != nil {
-		lease.end()
+		f.endLease()
 		return nil, err
 	}
-	f := &Follower{Node: n, lease: lease, contact: contact}
-	lease.follower.Store(f)
 	if err = f.admission(ctx, o, r.Errors).await(ctx); err == nil {
 		if r.OnAdmitted != nil {
 			r.OnAdmitted()
@@ -73,6 +90,10 @@ func (f *Follower) admission(ctx context.Context, o *node.Options, warnings io.W
 		}
 		return encryption.CheckSame(ctx, o)
 	}
+	var uninvited error
+	if f.lease != nil {
+		uninvited = f.lease.Denied
+	}
 	return admission{
 		granted:   f.Admitted,
 		whenSlow:  func() error { return checkReach(ctx, f.contact.Cluster, o) },
@@ -80,15 +101,21 @@ func (f *Follower) admission(ctx context.Context, o *node.Options, warnings io.W
 		why:       func() string { return whyNotAdmitted(ctx, f.DialInternal) },
 		warn:      func(text string) { _, _ = fmt.Fprintln(warnings, "warning:", wording.PrintableLine(text)) },
 		address:   o.Own().ServerAddress,
-		uninvited: f.lease.denied,
-		hasToken:  f.lease.isGiven,
+		uninvited: uninvited,
+		hasToken:  f.lease == nil,
 	}
 }
 
 // Close stops the follower, and ends its permission to follow.
 func (f *Follower) Close() error {
-	defer f.lease.end()
+	defer f.endLease()
 	return f.Node.Close()
+}
+
+func (f *Follower) endLease() {
+	if f.lease != nil {
+		f.lease.End()
+	}
 }
 
 // catchUpTimeout limits how long a follower may take to get the cluster's data.

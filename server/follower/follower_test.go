@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
@@ -92,21 +93,6 @@ func TestInterruptedFollowerDoesNotBlameTheNetwork(t *testing.T) {
 	require.ErrorContains(t, neverAdmitted("").await(ctx), "was stopped")
 }
 
-func TestFollowerTellsAReplacementFromAnOutage(t *testing.T) {
-	server := clienttest.New()
-	address, stop, err := server.Listen()
-	require.NoError(t, err)
-	t.Cleanup(stop)
-	for self, want := range map[string]error{
-		`{"members":["server.1=a:1:2"],"zxid":"0x1","leader":3}`: nil,
-		`{"members":["server.1=a:1:2"],"zxid":"0x1"}`:            errNoLeader,
-		`{"members":["server.1=a:1:2"]}`:                         errReplacing,
-	} {
-		server.Word("self", self)
-		require.ErrorIs(t, checkHasLeader(t.Context(), clusterAt{address}), want, self)
-	}
-}
-
 func TestClosedPortsOfAClusterThatIsDownAreNoTunnel(t *testing.T) {
 	server := clienttest.New()
 	address, stop, err := server.Listen()
@@ -141,4 +127,15 @@ func listenLoopback(t *testing.T) net.Listener {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
+}
+
+type clusterAt []string
+
+func (c clusterAt) Addresses() []string { return c }
+
+func (c clusterAt) Asker() remote.Asker { return remote.Asker{Timeout: remote.AskTime} }
+
+func (c clusterAt) Connect(ctx context.Context, o client.Options) (*client.Client, error) {
+	o.Servers = c
+	return client.Dial(ctx, o)
 }

@@ -5,11 +5,13 @@ import (
 	"context"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/backup/pull"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
@@ -24,7 +26,7 @@ import (
 )
 
 // nodeOptions returns the options of the follower's node.
-func (r Request) nodeOptions(ctx context.Context, contact *join.Contact, granted *lease) (*node.Options, error) {
+func (r Request) nodeOptions(ctx context.Context, contact *join.Contact, granted *pull.Lease) (*node.Options, error) {
 	c := config.Defaults()
 	c.ID = replica.HelperNumbers + rand.Uint32N(100_000_000)
 	t, err := r.table(ctx, c.ID, contact.Self)
@@ -42,7 +44,7 @@ func (r Request) nodeOptions(ctx context.Context, contact *join.Contact, granted
 	nodeoptions.StartAsNonMember(&o)
 	o.Helper = true
 	o.CheckHello = contact.CheckHello
-	o.PeerLogin = r.Keys.login
+	o.PeerLogin = r.Login
 	o.Realms = realms.NewChoice(nodeoptions.Realms(&c.SASL, log))
 	if o.Auth, err = nodeoptions.Logins(c, o.Realms); err != nil {
 		return nil, err
@@ -59,15 +61,15 @@ func (r Request) completeSettings(c *config.Config, t *config.Table) (err error)
 	if c.Data, err = ospath.Absolute(r.Data); err != nil {
 		return err
 	}
-	r.tlsFlag().Use(c, t)
-	if err := r.tlsFlag().Check(c, t); err != nil {
+	r.TLS.Use(c, t)
+	if err := r.TLS.Check(c, t); err != nil {
 		return err
 	}
 	if problems := c.Validate(t); problems != nil {
 		return problems
 	}
-	if r.Keys.forServers != nil {
-		c.ServerTLS = *r.Keys.forServers
+	if r.ServerTLS != nil {
+		c.ServerTLS = *r.ServerTLS
 	}
 	return nil
 }
@@ -117,11 +119,14 @@ func hostOnThisMachine(self *remote.Self) string {
 	return host
 }
 
-// chooseToken returns the token of the lease. Without one, the follower invites itself like a server, because a cluster
-// that is a copy of another one, or has been handed over, allows no ephemeral znodes. It returns nil if that fails, too.
-func chooseToken(ctx context.Context, cluster remote.Cluster, granted *lease) (_ *replica.Token, err error) {
-	text := granted.token
-	if text == "" {
+// chooseToken returns the user's token, or that of the lease. Without one, the follower invites itself like a server, because a
+// cluster that is a copy of another one, or has been handed over, allows no ephemeral znodes. It returns nil if that fails, too.
+func chooseToken(ctx context.Context, cluster remote.Cluster, granted *pull.Lease) (_ *replica.Token, err error) {
+	text := os.Getenv(join.TokenVariable)
+	if granted != nil {
+		if granted.Token != nil {
+			return granted.Token, nil
+		}
 		if text, _, err = (join.GivenToken{}).First(ctx, cluster); text == "" || err != nil {
 			return nil, err
 		}

@@ -34,12 +34,3 @@ func avoidOriginal(contact *remote.Self, dial client.Dialer) client.Dialer {
 		return dial(ctx, network, address)
 	}
 }
-
-// membersOfCopy returns the stored members. If the data is a copy that still lists the original cluster's members, it instead
-// returns the members that the contacted server has reported.
-func membersOfCopy(contact *remote.Self, stored []wire.EnsembleServer) []wire.EnsembleServer {
-	if slices.ContainsFunc(stored, func(m wire.EnsembleServer) bool { return isOriginal(contact, m.ElectionAddress()) }) {
-		return contact.Ensemble()
-	}
-	return stored
-}

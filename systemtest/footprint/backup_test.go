@@ -29,11 +29,9 @@ func TestBackupNamesItsSpace(t *testing.T) {
 		_, err = backUp(needed[1])
 		require.NoError(t, err)
 	}
-	check("10") // not even one log file fits
-
 	l := load{znodes: 900, valueBytes: 100_000, writes: 2500, inFlight: 10}
 	l.fill(t, s, func() {})
-	check("100") // the follower is sent the log
+	check("50") // it reads the log
 	l.rewrite(t, s, func() {})
-	check("100") // it is sent a snapshot
+	check("50") // it reads a snapshot
 }

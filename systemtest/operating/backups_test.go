@@ -22,8 +22,15 @@ import (
 // background runs the program until the test ends.
 func background(t *testing.T, args ...string) (log func() string) {
 	t.Helper()
+	return backgroundAt(t, nil, args...)
+}
+
+// backgroundAt is background with a command that enters a machine.
+func backgroundAt(t *testing.T, enter []string, args ...string) (log func() string) {
+	t.Helper()
 	file := filepath.Join(t.TempDir(), "log")
-	p, err := process.Start(exec.Command(processes.Binary, args...), file)
+	command := slices.Concat(enter, []string{processes.Binary}, args)
+	p, err := process.Start(exec.Command(command[0], command[1:]...), file)
 	require.NoError(t, err)
 	log = func() string {
 		all, _ := os.ReadFile(file) // it may not exist yet

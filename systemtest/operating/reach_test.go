@@ -3,7 +3,6 @@ package operating
 import (
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -119,19 +118,12 @@ func TestBackupWithOnlyTheClientPort(t *testing.T) {
 			t.Parallel()
 			m := newMachines(t, 2)
 			m.firewall(1, "tcp dport != 2181 "+verdict)
-			cluster := processes.Prepare(t, m.Specs()[:1], "")
+			cluster := processes.Prepare(t, m.Specs()[:1], fmt.Sprintf("super_digest = %q\n", superDigest))
 			cluster.StartAll()
 			_, err := m.run(2, "backup", "create", t.TempDir(), cluster.Addresses()[0])
-			require.ErrorContains(t, err, "only the client port")
-
-			_, advised, found := strings.Cut(err.Error(), "  zabkeeper export")
-			require.True(t, found, err)
-			advised, _, _ = strings.Cut(advised, "\n")
-			script := fmt.Sprintf("cd %s && %s export%s", m.dir, processes.Binary, advised)
-			processes.Must(t, append(m.Enter(2), "sh", "-c", script)...)
-			exported, err := os.ReadFile(filepath.Join(m.dir, "znodes.json"))
+			require.ErrorContains(t, err, "backup_users")
+			_, err = m.run(2, "backup", "create", superLogin, t.TempDir(), cluster.Addresses()[0])
 			require.NoError(t, err)
-			require.Contains(t, string(exported), `"path"`)
 		})
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
-	"github.com/zabkeeper/zabkeeper/server/follower"
+	"github.com/zabkeeper/zabkeeper/server/source"
 )
 
 // creator is the command 'backup create'.
@@ -28,8 +28,8 @@ type creator struct {
 	output console.Format
 
 	continuous bool
-	dataDir    string           // directory of a server on this machine, or empty
-	follow     follower.Request // how this command copies the cluster's tree
+	dataDir    string         // directory of a server on this machine, or empty
+	follow     source.Request // how this command copies the cluster's tree
 }
 
 func newBackupCreateCommand(env *cluster.Environment) *cobra.Command {
@@ -44,9 +44,9 @@ the command began, which a quorum confirms. Without that, nothing is written or 
 With --continuous, the command keeps running and also archives every transaction within a
 second, so that you can restore the state as of any time.
 
-Run this command on the machine of a server that was started without a node table: no
-other machine can follow it. For a server that does not run, name its data directory with
---data; that backup has the time of the directory's last transaction as its name.`,
+The command needs the client port, and admin rights or a login in backup_users. For a
+server that does not run, name its data directory with --data; that backup has the time
+of the directory's last transaction as its name.`,
 		Example: `  zabkeeper backup create /backups 10.0.0.1:2181
   zabkeeper backup create --every 1h --keep 48 /backups 10.0.0.1:2181
   zabkeeper backup create --continuous --keep 30 s3://backups/production 10.0.0.1:2181
@@ -64,20 +64,20 @@ other machine can follow it. For a server that does not run, name its data direc
 			if m.dataDir != "" {
 				return console.Failed(m.run(ctx, args[0], backup.Cluster{}))
 			}
-			source, err := cluster.WholeCluster(env, args[1:])
+			given, err := cluster.WholeCluster(env, args[1:])
 			if err != nil {
 				return err
 			}
-			m.follow.Cluster, m.follow.Encrypted = source, env.Cluster.Encrypted()
+			m.follow.Cluster, m.follow.Encrypted = given, env.Cluster.Encrypted()
 			if zooCfg != "" || settings != "" {
 				if err := m.follow.UseKeysOf(zooCfg, settings); err != nil {
 					return console.Failed(err)
 				}
-			} else if m.follow.TLS == "" && source.HasInstalledServer(ctx) {
-				// An error can be ignored here: if the keys are needed, the follower reports that they are missing.
+			} else if m.follow.TLS == "" && given.HasInstalledServer(ctx) {
+				// An error can be ignored here: if the keys are needed, the connection reports that they are missing.
 				_ = m.follow.UseKeysOf("", cluster.InstalledSettings)
 			}
-			return console.Failed(m.run(ctx, args[0], m.followed(source, exportCommand(c.Flags(), source.Servers))))
+			return console.Failed(m.run(ctx, args[0], m.followed(given, exportCommand(c.Flags(), given.Servers))))
 		},
 	}
 	m.output.AddTo(c)
@@ -89,7 +89,7 @@ other machine can follow it. For a server that does not run, name its data direc
 	c.MarkFlagsMutuallyExclusive("tls", "config")
 	c.MarkFlagsMutuallyExclusive("tls-dir", "config")
 	c.MarkFlagsMutuallyExclusive("zoocfg", "config")
-	c.Flags().StringVar(&m.follow.Host, "host", "", "the address of this machine for the cluster (default: the one that reaches it)")
+	c.Flags().StringVar(&m.follow.Host, "host", "", "this machine's address, if it must join as a follower (default: the one that reaches the cluster)")
 	c.Flags().DurationVar(&m.job.Every, "every", 0, "keep running, and add a backup this often (default with --continuous: 24h)")
 	c.Flags().IntVar(&m.job.Keep, "keep", 0, "delete all but this many of the cluster's newest backups (default: keep all)")
 	c.Flags().BoolVar(&m.continuous, "continuous", false, "keep running, and also archive every transaction")
@@ -121,25 +121,22 @@ func (m *creator) run(ctx context.Context, folder string, from backup.Cluster) (
 	return job.FromCluster(ctx, from)
 }
 
-// followed describes a cluster that this command follows with its flags. If only the client port can be reached, the
+// followed describes a cluster that this command reads with its flags. If older servers can be reached only at the client port, the
 // error suggests the command 'export'.
 func (m *creator) followed(given *cluster.Cluster, export string) backup.Cluster {
-	follow := func(ctx context.Context, servers []string, dir string, admitted func()) (backup.Source, error) {
+	open := func(ctx context.Context, servers []string, dir string, admitted func()) (backup.Source, error) {
 		request := m.follow
 		if len(servers) > len(given.Servers) {
 			request.Cluster = given.At(servers)
 		}
-		request.Data, request.Errors, request.OnAdmitted = dir, m.env.Stderr, admitted
-		started, err := follower.Start(ctx, request)
-		if errors.Is(err, follower.ErrOnlyClientPort) {
+		request.Errors, request.Lasting = m.env.Stderr, m.continuous
+		opened, err := request.Open(ctx, dir, admitted)
+		if errors.Is(err, source.ErrOnlyClientPort) {
 			err = fmt.Errorf("%w\nThe client port is enough for a copy of the znodes, though not as of one moment:\n  %s", err, export)
 		}
-		if err != nil {
-			return nil, err
-		}
-		return started, nil
+		return opened, err
 	}
-	return backup.Cluster{Name: given.String(), Servers: given.Servers, Asker: given.Asker(), Follow: follow}
+	return backup.Cluster{Name: given.String(), Servers: given.Servers, Asker: given.Asker(), Open: open}
 }
 
 // exportCommand returns the command that exports the tree of these servers, with the user's flags

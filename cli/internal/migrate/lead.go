@@ -17,12 +17,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/migration/learner"
-	"github.com/zabkeeper/zabkeeper/server/follower"
+	"github.com/zabkeeper/zabkeeper/server/source"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 func newLeadCommand(env *cluster.Environment) *cobra.Command {
-	var follow follower.Request
+	var follow source.Request
 	var quorum quorumFlags
 	var forward forwardFlags
 	var at, zooCfg string
@@ -47,14 +47,14 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			if err != nil {
 				return console.Exit(console.StatusUsage, err)
 			}
-			source, err := cluster.WholeCluster(env, args[1:])
+			from, err := cluster.WholeCluster(env, args[1:])
 			if err != nil {
 				return err
 			}
-			if err := checkSecurePorts(ensemble, source); err != nil {
+			if err := checkSecurePorts(ensemble, from); err != nil {
 				return console.Exit(console.StatusUsage, err)
 			}
-			follow.Cluster, follow.Encrypted = source, env.Cluster.Encrypted()
+			follow.Cluster, follow.Encrypted = from, env.Cluster.Encrypted()
 			if zooCfg != "" {
 				if err := follow.UseKeysOf(zooCfg, ""); err != nil {
 					return console.Failed(err)
@@ -68,22 +68,26 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			if err != nil {
 				return err
 			}
-			noteCurator(ctx, source, env.Stderr, curatorAfterLead)
+			noteCurator(ctx, from, env.Stderr, curatorAfterLead)
 			leader := &learner.Leader{Ensemble: ensemble, Log: env.SayTime}
-			stop, err := lead(ctx, env, follow, leader, guard, own.QuorumAddress(), own.ElectionAddress())
+			stop, err := lead(ctx, env, cancel, follow, leader, guard, own.QuorumAddress(), own.ElectionAddress())
 			if err != nil {
 				return console.Exit(console.StatusFailed, err)
 			}
-			defer stop()
-			if !takeOver {
+			if takeOver {
+				// The first interrupt aborts the switch. If the cluster has already stopped serving clients, it then serves
+				// them again. A second interrupt kills this process.
+				context.AfterFunc(ctx, cancel)
+				err = handOver(ctx, env, from, leader, forward.entries(env, from, nil))
+			} else {
 				_, _ = fmt.Fprint(env.Stdout, observerLines(at, ensemble))
 				<-ctx.Done()
-				return nil
 			}
-			// The first interrupt aborts the switch. If the cluster has already stopped serving clients, it then serves
-			// them again. A second interrupt kills this process.
-			context.AfterFunc(ctx, cancel)
-			return handOver(ctx, env, source, leader, forward.entries(env, source, nil))
+			// After a switch, it does not matter that the cluster cannot be followed.
+			if lost := stop(); lost != nil && (err != nil || !takeOver) {
+				return console.Failed(fmt.Errorf("cannot follow the cluster any more: %w; run this command again", lost))
+			}
+			return err
 		},
 	}
 	c.Flags().StringVar(&at, "at", "",
@@ -98,7 +102,7 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 	c.Flags().StringVar(&follow.TLS, "tls", "", "a directory, like --tls-dir; or the file with the servers' secret")
 	c.Flags().StringVar(&zooCfg, "zoocfg", "", "log in to the cluster and encrypt like its server with this zoo.cfg")
 	c.Flags().StringVar(&follow.Host, "host", "",
-		"the address where the cluster reaches this machine (default: detect it)")
+		"this machine's address, if it must join as a follower (default: the one that reaches the cluster)")
 	_ = c.MarkFlagRequired("at") // it exists
 	env.Cluster.AddNames(c)
 	flagcheck.Declare(c,
@@ -110,9 +114,9 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 }
 
 // checkSecurePorts returns an error if this command could not connect to a ZooKeeper server after the switch.
-func checkSecurePorts(ensemble []wire.EnsembleServer, source *cluster.Cluster) error {
+func checkSecurePorts(ensemble []wire.EnsembleServer, from *cluster.Cluster) error {
 	for _, s := range ensemble {
-		if memberlist.IsTLSOnly(&s) && source.Dialer == nil {
+		if memberlist.IsTLSOnly(&s) && from.Dialer == nil {
 			return fmt.Errorf("server.%d has only a secure port, and this command must connect to it after the switch; "+
 				"set ZABKEEPER_CA and ZABKEEPER_CERT to files that both the cluster and ZooKeeper accept, or give its line a plain port", s.Number)
 		}
@@ -152,33 +156,36 @@ func observerLines(at string, ensemble []wire.EnsembleServer) string {
 	return b.String()
 }
 
-// lead starts a server inside this process, which joins the cluster. The given leader then accepts ZooKeeper servers at
-// the given addresses, and sends them the transactions that the embedded server receives.
-func lead(ctx context.Context, env *cluster.Environment, follow follower.Request, leader *learner.Leader,
-	guard func(net.Listener) net.Listener, addresses ...string) (stop func(), err error) {
+// lead copies the cluster into this process, and follows it. The given leader then accepts ZooKeeper servers at the given
+// addresses, and sends them the transactions. If the copy can follow no longer, lead calls 'interrupt', and stop returns why.
+func lead(ctx context.Context, env *cluster.Environment, interrupt func(), follow source.Request, leader *learner.Leader,
+	guard func(net.Listener) net.Listener, addresses ...string) (stop func() error, err error) {
 	data, err := os.MkdirTemp("", "zabkeeper-lead")
 	if err != nil {
 		return nil, err
 	}
-	clean := func() { _ = os.RemoveAll(data) }
-	follow.Data, follow.Errors = data, env.Stderr
-	observer, err := follower.Start(ctx, follow)
+	follow.Errors, follow.Lasting = env.Stderr, true
+	copied, err := follow.Replicate(ctx, data)
 	if err != nil {
-		clean()
+		_ = os.RemoveAll(data)
 		return nil, err
 	}
-	leave := func() {
-		_ = observer.Close() // an error loses nothing, because the cluster has all of the embedded server's data
-		clean()
+	go func() {
+		<-copied.Done()
+		interrupt()
+	}()
+	leave := func() error {
+		defer os.RemoveAll(data) //nolint:errcheck // temporary files
+		return copied.Close()
 	}
-	stopLeading, err := migration.Lead(ctx, observer, leader, guard, addresses...)
+	stopLeading, err := migration.Lead(ctx, copied, leader, guard, addresses...)
 	if err != nil {
-		leave()
+		_ = leave()
 		return nil, err
 	}
-	return func() {
+	return func() error {
 		stopLeading()
-		leave()
+		return leave()
 	}, nil
 }
 

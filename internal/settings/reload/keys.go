@@ -6,6 +6,7 @@ import "slices"
 var PolicyKeys = []string{
 	"access_file",
 	"super_digest",
+	"backup_users",
 	"x509.super_user",
 	"sasl.users",
 	"sasl.old_passwords",

@@ -33,7 +33,17 @@ var ErrOnlyClientPort = errors.New("only the client port can be reached from her
 // Reach returns the first server of a cluster that this machine can follow. If the caller has tried
 // TLS in vain, handshakeErr says why, which explains a port that stays silent.
 func Reach(ctx context.Context, cluster remote.Cluster, handshakeErr error) (*Contact, error) {
-	self, err := findFollowable(ctx, cluster)
+	return reach(ctx, cluster, handshakeErr, checkFollowable)
+}
+
+// AwaitAnswer is Reach for a command that needs only the client port.
+func AwaitAnswer(ctx context.Context, cluster remote.Cluster, handshakeErr error) error {
+	_, err := reach(ctx, cluster, handshakeErr, func(context.Context, *remote.Self) error { return nil })
+	return err
+}
+
+func reach(ctx context.Context, cluster remote.Cluster, handshakeErr error, check func(context.Context, *remote.Self) error) (*Contact, error) {
+	self, err := findServer(ctx, cluster, check)
 	switch {
 	case err == nil:
 		return &Contact{Cluster: cluster, Self: self}, nil
@@ -52,14 +62,14 @@ func Reach(ctx context.Context, cluster remote.Cluster, handshakeErr error) (*Co
 // clusterStartTimeout is how long a cluster may need to start, if it was started just before the command that joins it.
 const clusterStartTimeout = 3 * time.Second
 
-// findFollowable returns the status of the first server that this machine can follow.
-func findFollowable(ctx context.Context, cluster remote.Cluster) (*remote.Self, error) {
+// findServer returns the status of the first server that passes a check.
+func findServer(ctx context.Context, cluster remote.Cluster, check func(context.Context, *remote.Self) error) (*remote.Self, error) {
 	for began := time.Now(); ; time.Sleep(invitePause) {
 		var problems []error
 		for _, address := range cluster.Addresses() {
 			contact, err := cluster.Asker().Self(ctx, address)
 			if err == nil {
-				err = checkFollowable(ctx, contact)
+				err = check(ctx, contact)
 			}
 			if err == nil {
 				return contact, nil

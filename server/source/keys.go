@@ -1,9 +1,8 @@
-package follower
+package source
 
 import (
 	"context"
 	"fmt"
-	"io"
 	"net"
 	"slices"
 	"strings"
@@ -16,35 +15,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/encryption"
 )
 
-// Request says which cluster to follow, and with which keys.
-type Request struct {
-	Cluster remote.Cluster
-	// Encrypted says that the user has named certificates for client connections. The follower then
-	// presents no server's certificate at the client ports.
-	Encrypted bool
-
-	Data   string    // a new directory for the copy
-	Errors io.Writer // for warnings, and the errors that the follower's node logs
-
-	Host string // this machine's address for the cluster; "" for the one that reaches it
-	TLS  string // a directory with certificates or a file with a secret, as for 'serve --tls'
-	Keys Keys
-
-	// OnAdmitted is called when a leader has admitted the follower, which then copies the data. It may be nil.
-	OnAdmitted func()
-}
-
-// Keys are the TLS keys and the login of an existing server. The zero value has none.
-type Keys struct {
+// keys are the TLS keys and the login of an existing server. The zero value has none.
+type keys struct {
 	forServers *config.ServerTLS
 	login      *peerlogin.Login
-	forClients client.Dialer
+	forClients client.Dialer // set if the client ports need TLS
+	optional   client.Dialer // set if they also accept plain connections
 }
 
-// UseKeysOf sets Keys to those of an existing server. Either zooCfg or toml names that server's settings, and the other
+// UseKeysOf takes the keys of an existing server. Either zooCfg or toml names that server's settings, and the other
 // is empty. Set Cluster, Encrypted and TLS first.
 //
-// If the cluster's addresses accept only TLS, and the caller's connections are not encrypted already, the follower
+// If the cluster's addresses accept only TLS, and the caller's connections are not encrypted already, the command
 // also uses that server's keys for its client connections.
 func (r *Request) UseKeysOf(zooCfg, toml string) (err error) {
 	var c *config.Config
@@ -56,17 +38,20 @@ func (r *Request) UseKeysOf(zooCfg, toml string) (err error) {
 	if err != nil {
 		return err
 	}
-	r.Keys = Keys{login: c.ServerLogin}
+	r.keys = keys{login: c.ServerLogin}
 	if zooCfg != "" && r.TLS != "" { // as for a server, the files of --tls replace those of the zoo.cfg
 		return nil
 	}
-	r.Keys.forServers = &c.ServerTLS
+	r.keys.forServers = &c.ServerTLS
 	_, port, _ := net.SplitHostPort(c.TLS.Address)
 	secure := slices.ContainsFunc(r.Cluster.Addresses(), func(s string) bool { return strings.HasSuffix(s, ":"+port) })
 	if r.Encrypted || !secure && !c.TLS.Required {
+		if c.TLS.Unified || c.TLS.RequiredRemotely {
+			r.keys.optional = encryption.OwnDialer(c)
+		}
 		return nil
 	}
-	if r.Keys.forClients, err = encryption.LoadOwnDialer(c); err != nil {
+	if r.keys.forClients, err = encryption.LoadOwnDialer(c); err != nil {
 		return fmt.Errorf("TLS for clients: %w", err)
 	}
 	return nil
@@ -80,13 +65,36 @@ func (r Request) tlsFlag() encryption.Flag {
 // error is that of a failed handshake, and the cluster is usable even then.
 func (r Request) encrypt(ctx context.Context) (remote.Cluster, error) {
 	cluster := r.Cluster
-	if r.Keys.forClients != nil {
-		cluster = encryption.Through(r.Keys.forClients, cluster)
+	if r.keys.forClients != nil {
+		cluster = encryption.Through(r.keys.forClients, cluster)
 	}
 	if r.Encrypted {
 		return cluster, nil
 	}
+	return encryption.WithOwnCertificate(ctx, r.flagSettings(), cluster)
+}
+
+func (r Request) flagSettings() *config.Config {
 	c := config.Defaults()
 	r.tlsFlag().Use(c, nil)
-	return encryption.WithOwnCertificate(ctx, c, cluster)
+	return c
+}
+
+// preferTLS returns the cluster, reached with a server's certificate if its client ports accept that. Servers that encrypt
+// between them send their data to another machine in no other way.
+func (r Request) preferTLS(ctx context.Context, cluster remote.Cluster) remote.Cluster {
+	dial := r.keys.optional
+	if dial == nil {
+		dial = encryption.OwnDialer(r.flagSettings())
+	}
+	if dial == nil || r.Encrypted || cluster.Asker().TLS {
+		return cluster
+	}
+	encrypted := encryption.Through(dial, cluster)
+	for _, address := range cluster.Addresses() {
+		if _, err := encrypted.Asker().Self(ctx, address); err == nil {
+			return encrypted
+		}
+	}
+	return cluster
 }

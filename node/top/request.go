@@ -163,7 +163,7 @@ type Answer struct {
 	Partial   bool                    `json:"partial,omitempty"`
 	Recounted [][len(Columns)]float64 `json:"recounted,omitempty"`
 
-	Quotas []string `json:"quotas,omitempty"` // one server's part of OpQuotas; an operator gets it in Servers
+	OwnQuotas []string `json:"own_quotas,omitempty"` // one server's part of OpQuotas; an operator gets it in Servers
 
 	Trace []tracing.Batch `json:"trace,omitempty"` // the result of OpTrace, with a batch for each member
 

@@ -192,7 +192,7 @@ func (s *Server) doOwnPart(ctx context.Context, q *peerRequest) *top.Answer {
 		return &top.Answer{Owner: s.describe(id)}
 	case top.OpQuotas:
 		paths := s.Clients.RefusingQuotas()
-		return &top.Answer{Quotas: paths[:min(len(paths), quotasMax)]}
+		return &top.Answer{OwnQuotas: paths[:min(len(paths), quotasMax)]}
 	case top.OpEnd:
 		return s.endOwn(ctx, q, s.isSelf, q.Timeout()*3/4)
 	case top.OpSlow, top.OpRelease:
@@ -296,7 +296,7 @@ func (s *Server) withRole(a *top.Answer) *top.Answer {
 }
 
 func newServerReply(id zxid.ServerID, began time.Time, a *top.Answer) serverReply {
-	p := serverReply{top.ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error, Quotas: a.Quotas}, *a}
+	p := serverReply{top.ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error, Quotas: a.OwnQuotas}, *a}
 	if len(a.Servers) > 0 {
 		p.Role = a.Servers[0].Role
 	}

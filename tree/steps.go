@@ -1,6 +1,10 @@
 package tree
 
-import "github.com/zabkeeper/zabkeeper/wire"
+import (
+	"iter"
+
+	"github.com/zabkeeper/zabkeeper/wire"
+)
 
 // Step is one operation of a transaction on one znode. Only the fields that Op uses are set, and
 // they alias the transaction.
@@ -130,6 +134,21 @@ func (txn *Transaction) Steps(yield func(*Step) bool) {
 		s.decodeInMulti(&m.Reader, op)
 		if !m.OK() || !yield(&s) {
 			return
+		}
+	}
+}
+
+// Writes yields the path and the length of the data of each step of a multi that is not a check. Unlike Steps, it
+// allocates nothing for a step. It stops at the first malformed one.
+func Writes(multi []byte) iter.Seq2[[]byte, int] {
+	return func(yield func([]byte, int) bool) {
+		m := wire.NewMultiReader(multi)
+		var s Step
+		for op, more := m.Next(); more; op, more = m.Next() {
+			s.decodeInMulti(&m.Reader, op)
+			if !m.OK() || !s.IsCheck() && !yield(s.Path, len(s.Data)) {
+				return
+			}
 		}
 	}
 }

@@ -111,6 +111,12 @@ func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
 		s.batch.writtenBytes.Add(res.Target, res.DataBytes)
 		return
 	}
+	if txn.Op == tree.OpMulti {
+		for path, dataBytes := range tree.Writes(txn.Body) {
+			s.batch.writtenBytes.Add(path, dataBytes)
+		}
+		return
+	}
 	for step := range txn.Steps {
 		if !step.IsCheck() {
 			s.batch.writtenBytes.Add(step.Path, len(step.Data))

@@ -24,27 +24,25 @@ type targets []target
 
 // targetsOf returns the paths at which a request counts: those that a multi writes, those that a multiRead reads, and
 // otherwise its only path.
-func targetsOf(op wire.OpCode, body []byte) (list targets) {
+func targetsOf(op wire.OpCode, body []byte) targets {
+	var c collector
 	switch op {
 	case wire.OpMulti:
-		txn := tree.Transaction{Op: tree.OpMulti, Body: body}
-		for step := range txn.Steps {
-			if !step.IsCheck() {
-				list.add(step.Path, len(step.Path)+len(step.Data))
-			}
+		for path, dataBytes := range tree.Writes(body) {
+			c.add(path, len(path)+dataBytes)
 		}
 	case wire.OpMultiRead:
 		m := wire.NewMultiReader(body)
 		for op, more := m.Next(); more && (op == wire.OpGetData || op == wire.OpGetChildren); op, more = m.Next() {
 			var req wire.PathWatchRequest
 			req.Decode(&m.Reader)
-			list.add(req.Path, 1)
+			c.add(req.Path, 1)
 		}
 	}
-	if list == nil {
+	if c.list == nil {
 		return targetAt(pipeline.PathOf(op, body))
 	}
-	return list
+	return c.list
 }
 
 // targetAt returns the targets of a frame with at most one path.
@@ -58,40 +56,56 @@ func shorten(path []byte) []byte {
 	return path
 }
 
-// add adds a step. If there are too many paths, it merges the two closest relatives, so the frame still counts in all
-// their ancestors.
-func (t *targets) add(path []byte, size int) {
+// collector gathers the targets of a request with several steps.
+type collector struct {
+	list targets
+	// crowded is the parent of the latest path that found the list full, with a slash at its end, and sibling is the index
+	// of a target below it. A large multi usually writes many siblings, which then need no search.
+	crowded []byte
+	sibling int
+}
+
+// add adds a step.
+func (c *collector) add(path []byte, size int) {
+	if c.crowded != nil && bytes.HasPrefix(path, c.crowded) && bytes.IndexByte(path[len(c.crowded):], '/') < 0 {
+		c.list[c.sibling].bytes += size
+		return
+	}
 	if !bytes.HasPrefix(path, []byte("/")) {
 		return
 	}
 	path = shorten(path)
-	list := *t
-	at, found := slices.BinarySearchFunc(list, path, compareInTree)
+	at, found := slices.BinarySearchFunc(c.list, path, compareInTree)
 	if found {
-		list[at].bytes += size
+		c.list[at].bytes += size
 		return
 	}
-	// A large multi usually writes many siblings, which need neither a copy nor a search for relatives.
-	if dir := path[:bytes.LastIndexByte(path, '/')+1]; len(list) == targetsMax && len(dir) > len("/") {
+	if dir := path[:bytes.LastIndexByte(path, '/')+1]; len(c.list) == targetsMax {
 		for _, i := range [...]int{max(at-1, 0), min(at, targetsMax-1)} {
-			if have := list[i].path; len(have) >= len(dir) && have[:len(dir)] == string(dir) {
-				list[i].bytes += size
+			if have := c.list[i].path; len(have) >= len(dir) && have[:len(dir)] == string(dir) && len(dir) > len("/") {
+				c.list[i].bytes += size
+				c.crowded, c.sibling = dir, i
 				return
 			}
 		}
 	}
-	list = slices.Insert(list, at, target{string(path), size})
-	if len(list) > targetsMax {
-		closest, deepest := 0, -1
-		for i := 1; i < len(list); i++ {
-			if depth := strings.Count(strings.TrimSuffix(list[i].path[:list.shared(i)], "/"), "/"); depth > deepest {
-				closest, deepest = i, depth
-			}
-		}
-		list[closest].bytes += list[closest-1].bytes // keep the later one, which may be a descendant of the other
-		list = slices.Delete(list, closest-1, closest)
+	c.crowded = nil
+	c.list = slices.Insert(c.list, at, target{string(path), size})
+	if len(c.list) > targetsMax {
+		c.list = c.list.mergeClosest()
 	}
-	*t = list
+}
+
+// mergeClosest makes one target of the two closest relatives, so the frame still counts in their common ancestors.
+func (t targets) mergeClosest() targets {
+	closest, deepest := 0, -1
+	for i := 1; i < len(t); i++ {
+		if depth := strings.Count(strings.TrimSuffix(t[i].path[:t.shared(i)], "/"), "/"); depth > deepest {
+			closest, deepest = i, depth
+		}
+	}
+	t[closest].bytes += t[closest-1].bytes // keep the later one, which may be a descendant of the other
+	return slices.Delete(t, closest-1, closest)
 }
 
 // compareInTree orders paths so that a subtree's are adjacent.

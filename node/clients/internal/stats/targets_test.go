@@ -97,3 +97,23 @@ func TestBrokenMultiCountsOnce(t *testing.T) {
 		require.Len(t, sampler.Activity(time.Second), 1)
 	}
 }
+
+// BenchmarkMulti counts multis. Each second of the server's clock has 200,000 of their steps.
+func BenchmarkMulti(b *testing.B) {
+	for _, steps := range []int{2, 1000} {
+		b.Run(fmt.Sprint(steps), func(b *testing.B) {
+			var paths []string
+			for i := range steps {
+				paths = append(paths, fmt.Sprintf("/app/jobs/%d", i))
+			}
+			payload, perSecond := multiOf(paths...), 200_000/steps
+			c, sampler := newConn(b)
+			for i := 0; b.Loop(); i++ {
+				c.Request(payload)
+				if i%perSecond == 0 {
+					sampler.Rotate(time.Duration(i/perSecond) * time.Second)
+				}
+			}
+		})
+	}
+}

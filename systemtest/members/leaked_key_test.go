@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -51,7 +50,9 @@ func TestLeakedKeyIsLockedOut(t *testing.T) {
 	guest.awaitServing()
 	background("backup", "backup", "create", "--continuous", "--tls-dir", leaked, dir+"/backups", first)
 	background("client", "watch", "/", "--ca", dir+"/etc/ca.pem", "--cert", leaked+"/admin.pem", "--server", first)
-	processes.Eventually(t, "all three are connected", func() bool { return countGuests(t, members) == 2 && isAdminConnected(t, first) })
+	processes.Eventually(t, "all three are connected", func() bool {
+		return countGuests(t, members) == 1 && len(certificatesInUse(t, first)) == 2
+	})
 
 	script, err := filepath.Abs(newCAScript)
 	require.NoError(t, err)
@@ -66,14 +67,14 @@ func TestLeakedKeyIsLockedOut(t *testing.T) {
 	}
 
 	require.Zero(t, countGuests(t, members))
-	require.False(t, isAdminConnected(t, first))
+	require.Empty(t, certificatesInUse(t, first))
 	_, err = processes.Run("get", "/", "--timeout=1s", "--ca", dir+"/tls/ca.pem", "--cert", leaked+"/admin.pem", "--server", first)
 	require.Error(t, err)
 	run(t, "get", "/", "--ca", dir+"/tls/ca.pem", "--cert", dir+"/tls/admin.pem", "--server", first)
 	require.Equal(t, names, certificates.Issued(dir+"/tls"))
 }
 
-// countGuests returns how many servers and backups follow the leader without being members.
+// countGuests returns how many servers follow the leader without being members.
 func countGuests(t *testing.T, members []*host) (guests int) {
 	for _, h := range members {
 		var self wire.ServerStatus
@@ -87,8 +88,8 @@ func countGuests(t *testing.T, members []*host) (guests int) {
 	return guests
 }
 
-// isAdminConnected does not count a session that has lost its connection, whose address has no port.
-func isAdminConnected(t *testing.T, server string) bool {
+// certificatesInUse returns the clients' subjects. It does not count a session that has lost its connection, whose address has no port.
+func certificatesInUse(t *testing.T, server string) map[string]bool {
 	var top struct {
 		Clients []struct {
 			Address    string
@@ -96,10 +97,13 @@ func isAdminConnected(t *testing.T, server string) bool {
 		}
 	}
 	require.NoError(t, json.Unmarshal([]byte(run(t, "top", "--once", "-o", "json", "--server", server)), &top))
+	subjects := map[string]bool{}
 	for _, c := range top.Clients {
-		if strings.Contains(c.Address, ":") && slices.Contains(c.Identities, "x509:CN=admin") {
-			return true
+		for _, id := range c.Identities {
+			if strings.Contains(c.Address, ":") && strings.HasPrefix(id, "x509:") {
+				subjects[id] = true
+			}
 		}
 	}
-	return false
+	return subjects
 }

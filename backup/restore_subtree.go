@@ -23,7 +23,7 @@ func (r *Restore) Subtree(ctx context.Context, state Loaded, to Target, root str
 	if state.Tree.Format3() { // otherwise the members need not be asked
 		r.noteFormat(state, to.askMembers(ctx))
 	}
-	saved, err := subtree.Save(state.Tree.MirrorNodes, root)
+	saved, err := subtree.Save(state.Tree.ScanNodes, root)
 	if err != nil {
 		return nil, outlook, fmt.Errorf("nothing to restore as of %s: %w; choose another time with --at, or another --path", FormatTime(state.At), err)
 	}

@@ -23,7 +23,11 @@ func sequenceOf(name string) (number int64, ok bool) {
 	if len(name) < sequenceDigits {
 		return 0, false
 	}
-	n, err := strconv.ParseUint(name[len(name)-sequenceDigits:], 10, 31)
+	digits := name[len(name)-sequenceDigits:]
+	if digits[0] < '0' || digits[0] > '9' { // the usual case, for which ParseUint would allocate an error
+		return 0, false
+	}
+	n, err := strconv.ParseUint(digits, 10, 31)
 	return int64(n), err == nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"path"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -38,11 +37,31 @@ type saved struct {
 	data       []byte
 	create     client.CreateOptions
 	counter    int64 // the number of its next sequential child
-	czxid      int64
-	ctime      int64
+	revision   revision
 	parent     *saved
 	children   []*saved
 	isAncestor bool // it is above the subtree, and stays as it is if it exists
+}
+
+// revision identifies the last write of a node. It includes the times, because a cluster whose disks were rolled back
+// uses zxids again.
+type revision struct {
+	czxid, ctime, mzxid, mtime int64
+	version, aversion          int32
+}
+
+func savedRevision(n *wire.MirrorNode) revision {
+	return revision{n.Czxid, n.Ctime, n.Mzxid, n.Mtime, n.Version, n.Aversion}
+}
+
+func revisionOf(s *client.Stat) revision {
+	return revision{s.Czxid, s.Ctime, s.Mzxid, s.Mtime, s.Version, s.Aversion}
+}
+
+// isUntouched reports whether a Stat proves that the node still has the saved data and ACL. A change of an ACL leaves
+// neither a zxid nor a time, so only an ACL that has never changed counts.
+func (s *saved) isUntouched(now *client.Stat) bool {
+	return s.revision == revisionOf(now) && now.Aversion == 0 && now.Mtime != 0 && int(now.DataLength) == len(s.data)
 }
 
 // Saved is a subtree of an earlier state, with the nodes above it.
@@ -57,13 +76,18 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 		return nil, fmt.Errorf("%s belongs to the servers", root)
 	}
 	byPath := map[string]*saved{}
+	var rawACL []byte // neighbors usually have the same ACL, and then share the list
+	var acl []client.ACL
 	for n := range nodes {
 		p := string(n.Path)
 		if !zpath.Within(p, root) && !zpath.Within(root, p) || zpath.Within(p, systemPath) || n.Kind == wire.NodeEphemeral {
 			continue
 		}
-		s := &saved{path: p, data: bytes.Clone(n.Data), counter: n.Created, czxid: n.Czxid, ctime: n.Ctime, isAncestor: !zpath.Within(p, root)}
-		s.create.ACL = n.ACL.List()
+		s := &saved{path: p, data: bytes.Clone(n.Data), counter: n.Created, revision: savedRevision(n), isAncestor: !zpath.Within(p, root)}
+		if acl == nil || !bytes.Equal(rawACL, n.ACL.Bytes()) {
+			rawACL, acl = bytes.Clone(n.ACL.Bytes()), n.ACL.List()
+		}
+		s.create.ACL = acl
 		switch n.Kind {
 		case wire.NodeContainer:
 			s.create.Mode = client.ModeContainer
@@ -71,7 +95,7 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 			s.create.Mode, s.create.TTL = client.ModeTTL, time.Duration(n.Owner)*time.Millisecond
 		default: // persistent
 		}
-		if parent := byPath[path.Dir(p)]; parent != nil {
+		if parent := byPath[wire.Parent(p)]; parent != nil {
 			s.parent = parent
 			parent.children = append(parent.children, s)
 		}

@@ -48,7 +48,7 @@ func (r *restoration) keepKind(d *nodeDiff) {
 func (r *restoration) removeExtra(ctx context.Context, all []*nodeDiff) error {
 	var paths []string
 	for _, d := range all {
-		paths = append(paths, d.unsavedChildren()...)
+		paths = append(paths, d.unsaved...)
 	}
 	extra, err := listSubtrees(ctx, r.zk, paths)
 	if err != nil {

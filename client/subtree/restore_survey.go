@@ -4,24 +4,27 @@ import (
 	"context"
 	"errors"
 	"math"
-	"path"
 	"slices"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // nodeDiff is a saved node, and how the node at that path in the current tree differs from it.
 type nodeDiff struct {
 	*saved
 	missing     bool // the tree has no node at this path
+	untouched   bool // the list of its parent has shown that it need not be read
 	dataDiffers bool
 	aclDiffers  bool
 	kindDiffers bool
 	unknownKind bool        // the server cannot report the kind
 	reapable    bool        // the kinds differ, and the servers may delete the current node when it is empty
 	stat        client.Stat // of the current node
-	childNames  []string    // the names of the current node's children, sorted
+	unsaved     []string    // the paths of the current node's children that were not saved
 	childDiffs  []*nodeDiff // one for each saved child
 }
 
@@ -31,8 +34,7 @@ func diffTree(ctx context.Context, zk *client.Client, top *saved) ([]*nodeDiff, 
 		if err := retryOnConnectionLoss(func() error { return d.compareKind(ctx, zk) }); err != nil {
 			return nil, err
 		}
-		d.addChildDiffs()
-		return d.childDiffs, nil
+		return slices.DeleteFunc(slices.Clone(d.childDiffs), (*nodeDiff).needsNoRequest), nil
 	})
 }
 
@@ -44,12 +46,20 @@ func survey(ctx context.Context, zk *client.Client, roots []*nodeDiff, below fun
 		Read: func(d *nodeDiff, budget *parallel.Budget) (_ struct{}, children []*nodeDiff, err error) {
 			err = retryOnConnectionLoss(func() error { return d.compareNode(ctx, zk, budget) })
 			if err == nil {
+				err = retryOnConnectionLoss(func() error { return d.compareChildren(ctx, zk) })
+			}
+			if err == nil {
 				children, err = below(d)
 			}
 			return struct{}{}, children, err
 		},
 		Visit: func(d *nodeDiff, _ struct{}, err error) error {
 			all = append(all, d)
+			for _, c := range d.childDiffs {
+				if c.needsNoRequest() {
+					all = append(all, c)
+				}
+			}
 			return err
 		},
 	}.Run(roots...)
@@ -61,11 +71,10 @@ func (d *nodeDiff) compareNode(ctx context.Context, zk *client.Client, budget *p
 	if d.missing {
 		return nil
 	}
-	z, err := Reader{Client: zk, Ephemerals: true}.ReadWithin(ctx, d.path, budget.Reserve)
-	if err == nil && !d.isAncestor && z.Stat.NumChildren > 0 {
-		d.childNames, _, err = zk.ListAll(ctx, d.path)
-		slices.Sort(d.childNames)
+	if d.untouched {
+		return budget.Reserve(parallel.ListBytes(d.path, d.stat.NumChildren))
 	}
+	z, err := Reader{Client: zk, Ephemerals: true}.ReadWithin(ctx, d.path, budget.Reserve)
 	if errors.Is(err, client.ErrNoNode) {
 		*d = nodeDiff{saved: d.saved, missing: true}
 		return nil
@@ -79,7 +88,7 @@ func (d *nodeDiff) compareNode(ctx context.Context, zk *client.Client, budget *p
 // compareKind compares the kind of a node that was created again since it was saved. That happens, for example, when a
 // recipe creates a missing parent.
 func (d *nodeDiff) compareKind(ctx context.Context, zk *client.Client) error {
-	isSameNode := d.stat.Czxid == d.czxid && d.stat.Ctime == d.ctime
+	isSameNode := d.stat.Czxid == d.revision.czxid && d.stat.Ctime == d.revision.ctime
 	if d.missing || d.isAncestor || d.isEphemeral() || isSameNode {
 		return nil
 	}
@@ -88,7 +97,7 @@ func (d *nodeDiff) compareKind(ctx context.Context, zk *client.Client) error {
 	case errors.Is(err, client.ErrUnsupported):
 		d.unknownKind = true
 	case errors.Is(err, client.ErrNoNode):
-		*d = nodeDiff{saved: d.saved, missing: true}
+		d.markDeleted()
 	case err != nil:
 		return err
 	default:
@@ -100,16 +109,62 @@ func (d *nodeDiff) compareKind(ctx context.Context, zk *client.Client) error {
 
 func (d *nodeDiff) isEphemeral() bool { return d.stat.EphemeralOwner != 0 }
 
-// addChildDiffs fills childDiffs.
-func (d *nodeDiff) addChildDiffs() {
+// needsNoRequest reports whether the list of the node's parent has told all about it.
+func (d *nodeDiff) needsNoRequest() bool {
+	return d.untouched && d.stat.NumChildren == 0 && len(d.children) == 0
+}
+
+// compareChildren lists the current children, and fills childDiffs and unsaved.
+func (d *nodeDiff) compareChildren(ctx context.Context, zk *client.Client) error {
 	if d.isEphemeral() {
-		return
+		return nil
 	}
-	listed := d.missing || !d.isAncestor
-	for _, c := range d.children {
-		_, found := slices.BinarySearch(d.childNames, path.Base(c.path))
-		d.childDiffs = append(d.childDiffs, &nodeDiff{saved: c, missing: listed && !found})
+	current, err := d.listChildren(ctx, zk)
+	if errors.Is(err, client.ErrNoNode) {
+		*d = nodeDiff{saved: d.saved, missing: true}
+	} else if err != nil {
+		return err
 	}
+	isSaved := make([]bool, len(current))
+	diffs := make([]nodeDiff, len(d.children))
+	d.childDiffs, d.unsaved = make([]*nodeDiff, len(diffs)), nil
+	for k, c := range d.children {
+		i, found := slices.BinarySearchFunc(current, wire.Base(c.path), func(c client.Child, name string) int { return strings.Compare(c.Name, name) })
+		diffs[k] = nodeDiff{saved: c, missing: !found && (d.missing || !d.isAncestor)}
+		d.childDiffs[k] = &diffs[k]
+		if found {
+			isSaved[i] = true
+			diffs[k].stat = current[i].Stat
+			diffs[k].untouched = current[i].HasStat && c.isUntouched(&current[i].Stat)
+		}
+	}
+	for i := range current {
+		if isSaved[i] {
+			continue
+		}
+		if p := zpath.Child(d.path, current[i].Name); p != systemPath {
+			d.unsaved = append(d.unsaved, p)
+		}
+	}
+	return nil
+}
+
+// listChildren returns the current children, sorted. It returns none for an ancestor, whose other children do not matter.
+func (d *nodeDiff) listChildren(ctx context.Context, zk *client.Client) (all []client.Child, _ error) {
+	if d.missing || d.isAncestor || d.stat.NumChildren == 0 {
+		return nil, nil
+	}
+	for page, err := range zk.Pages(ctx, d.path, client.PageOptions{Stats: len(d.children) > 0}) {
+		if err != nil {
+			return nil, err
+		}
+		if all == nil {
+			all = page.Children
+		} else {
+			all = append(all, page.Children...)
+		}
+	}
+	return all, nil
 }
 
 // markDeleted notes that a node was deleted, with all below it.
@@ -121,20 +176,6 @@ func (d *nodeDiff) markDeleted() {
 	}
 }
 
-// unsavedChildren returns the children that were not saved.
-func (d *nodeDiff) unsavedChildren() (paths []string) {
-	isSaved := make(map[string]bool, len(d.children))
-	for _, c := range d.children {
-		isSaved[c.path] = true
-	}
-	for _, name := range d.childNames {
-		if p := path.Join(d.path, name); !isSaved[p] && p != systemPath {
-			paths = append(paths, p)
-		}
-	}
-	return paths
-}
-
 // listSubtrees returns these nodes of the tree and all below them, parents first.
 func listSubtrees(ctx context.Context, zk *client.Client, paths []string) ([]*nodeDiff, error) {
 	unsaved := func(paths []string) (nodes []*nodeDiff) {
@@ -143,7 +184,7 @@ func listSubtrees(ctx context.Context, zk *client.Client, paths []string) ([]*no
 		}
 		return nodes
 	}
-	return survey(ctx, zk, unsaved(paths), func(d *nodeDiff) ([]*nodeDiff, error) { return unsaved(d.unsavedChildren()), nil })
+	return survey(ctx, zk, unsaved(paths), func(d *nodeDiff) ([]*nodeDiff, error) { return unsaved(d.unsaved), nil })
 }
 
 // optionalRaiseMax limits how far a counter is raised beyond what the names of the saved children require. A lock's counter
@@ -160,7 +201,7 @@ type counterPlan struct {
 func (d *nodeDiff) planCounter() counterPlan {
 	var needed, missing int64
 	for _, c := range d.childDiffs {
-		if number, ok := sequenceOf(path.Base(c.path)); ok && number < d.counter {
+		if number, ok := sequenceOf(wire.Base(c.path)); ok && number < d.counter {
 			needed = max(needed, number+1)
 		}
 		if c.missing {

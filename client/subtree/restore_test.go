@@ -166,3 +166,38 @@ func TestImportedQueueContinuesItsSequence(t *testing.T) {
 		t.Errorf("the queue goes on with %s", next)
 	}
 }
+
+func TestRestoreSkipsOnlyWhatAStatProvesUnchanged(t *testing.T) {
+	f := start(t)
+	readOnly := []client.ACL{wire.WorldAnyone(wire.PermRead | wire.PermAdmin)}
+	nodes := []wire.MirrorNode{node("/", "", 1)}
+	// Each saved node has the Stat of the current one, apart from what the function changes.
+	save := func(path, data string, change func(*wire.MirrorNode)) {
+		stat, _, err := f.zk.Exists(t.Context(), path)
+		require.NoError(t, err)
+		n := node(path, data, 0)
+		n.Czxid, n.Ctime, n.Mzxid, n.Mtime, n.Version, n.Aversion = stat.Czxid, stat.Ctime, stat.Mzxid, stat.Mtime, stat.Version, stat.Aversion
+		change(&n)
+		nodes = append(nodes, n)
+	}
+	for _, name := range strings.Fields("unread acl other-acl rolled-back inner/extra emptied") {
+		f.create("/app/"+name, "new", client.ModePersistent)
+	}
+	for _, name := range []string{"acl", "other-acl"} {
+		_, err := f.zk.SetACL(t.Context(), "/app/"+name, readOnly, client.AnyVersion)
+		require.NoError(t, err)
+	}
+	same := func(*wire.MirrorNode) {}
+	save("/app", "", same)
+	save("/app/unread", "old", same) // no real history has this difference, so it shows that the node is not read
+	save("/app/acl", "new", func(n *wire.MirrorNode) { n.Aversion = 0 })
+	save("/app/other-acl", "new", same) // another history has changed the ACL as often
+	save("/app/rolled-back", "old", func(n *wire.MirrorNode) { n.Mtime-- })
+	save("/app/inner", "", same)
+	save("/app/emptied", "new", same)
+	nodes = append(nodes, node("/app/emptied/child", "", 0))
+	got := strings.Split(f.restore("/app", true, nodes...), ", ")
+	assert.Subset(t, got, []string{"create /app/emptied/child", "delete /app/inner/extra", "set /app/rolled-back",
+		"setAcl /app/acl", "setAcl /app/other-acl"})
+	assert.NotContains(t, got, "set /app/unread")
+}

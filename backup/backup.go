@@ -291,11 +291,8 @@ func (l *Loaded) replay(from source, until moment) error {
 		if r.Zxid <= l.Zxid {
 			return nil
 		}
-		if !r.Zxid.Follows(l.Zxid) {
-			return errMissingTransactions(l.Zxid, r.Zxid)
-		}
-		if record.NextChain(l.Chain, r.Zxid, r.Kind, r.Body()) != r.Chain {
-			return fmt.Errorf("%s: %w", r.Zxid, errOtherHistory)
+		if err := checkContinues(l.State, r); err != nil {
+			return err
 		}
 		at, isDated := orderedAt(r)
 		if until.precedes(r.Zxid, at) {
@@ -329,10 +326,6 @@ func (l *Loaded) replay(from source, until moment) error {
 		return errMissingTransactions(l.Zxid, base+1)
 	}
 	return err
-}
-
-func errMissingTransactions(after, next zxid.Zxid) error {
-	return fmt.Errorf("the transactions after %s are missing; the next ones begin at %s", after, next)
 }
 
 // orderedAt returns when the leader ordered a transaction.

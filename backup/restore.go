@@ -28,6 +28,7 @@ type Restore struct {
 
 // Target is a running cluster that a restore changes.
 type Target struct {
+	Cluster remote.Cluster
 	Servers []string
 	Asker   remote.Asker
 	Dial    func(context.Context) (*client.Client, error) // connects as an operator

@@ -27,20 +27,41 @@ func (r *Restore) Subtree(ctx context.Context, state Loaded, to Target, root str
 	if err != nil {
 		return nil, outlook, fmt.Errorf("nothing to restore as of %s: %w; choose another time with --at, or another --path", FormatTime(state.At), err)
 	}
-	zk, err := to.Dial(ctx)
+	zk, err := to.dialSuper(ctx, "--path")
 	if err != nil {
 		return nil, outlook, err
 	}
 	defer remote.Close(zk)
-	if err := zk.AddAuth(ctx, wire.SchemeOperator, nil); errors.Is(err, client.ErrAuthFailed) {
-		return nil, outlook, fmt.Errorf("--path needs a zabkeeper cluster: %w", err)
-	} else if err != nil {
-		return nil, outlook, err
-	}
 	if err := r.checkNotPresent(ctx, state, to, zk.Server()); err != nil {
 		return nil, outlook, err
 	}
 	r.noteNames(ctx, to, zk.Server())
+	count, outlook, err = r.restoreSaved(ctx, zk, saved, changed)
+	if err != nil && !r.DryRun {
+		err = fmt.Errorf("%s is not fully restored: %w; %s", root, err, AdviseRetry(err, "run this again to do the rest"))
+	}
+	return count, outlook, err
+}
+
+// dialSuper opens a session that no ACL restricts. The argument 'user' names what needs it, for an error.
+func (to Target) dialSuper(ctx context.Context, user string) (*client.Client, error) {
+	zk, err := to.Dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err = zk.AddAuth(ctx, wire.SchemeOperator, nil); err == nil {
+		return zk, nil
+	}
+	remote.Close(zk)
+	if errors.Is(err, client.ErrAuthFailed) {
+		err = fmt.Errorf("%s needs a zabkeeper cluster: %w", user, err)
+	}
+	return nil, err
+}
+
+// restoreSaved is Subtree after its checks.
+func (r *Restore) restoreSaved(ctx context.Context, zk *client.Client, saved *subtree.Saved,
+	changed func(action subtree.Action, path string)) (count map[subtree.Action]int, outlook subtree.Outlook, err error) {
 	count = map[subtree.Action]int{}
 	onAction := func(action subtree.Action, path string) {
 		count[action]++
@@ -62,12 +83,13 @@ func (r *Restore) Subtree(ctx context.Context, state Loaded, to Target, root str
 		outlook, err = saved.Rehearse(ctx, zk, onAction)
 		return count, outlook, err
 	}
-	if err = saved.Restore(ctx, zk, false, onAction); err != nil {
-		advice := "run this again to do the rest"
-		if errors.Is(err, client.ErrQuotaExceeded) {
-			advice = "delete znodes, or raise the quota or tree_bytes_max, and " + advice
-		}
-		err = fmt.Errorf("%s is not fully restored: %w; %s", root, err, advice)
+	return count, outlook, saved.Restore(ctx, zk, false, onAction)
+}
+
+// AdviseRetry adds to the advice for a failed restore what has to happen first.
+func AdviseRetry(err error, advice string) string {
+	if errors.Is(err, client.ErrQuotaExceeded) {
+		return "delete znodes, or raise the quota or tree_bytes_max, and " + advice
 	}
-	return count, outlook, err
+	return advice
 }

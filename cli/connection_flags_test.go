@@ -27,7 +27,7 @@ var connectingCommands = map[string]string{
 	"export": "", "fault": "", "find": "/", "get": "/", "import": "", "lock": "/a true", "ls": "", "mv": "/a /b", "node add": "2",
 	"node invite": "", "node list": "", "node format": "", "node remove": "2", "read": "/", "set": "/a x", "stat": "/", "status": "", "top": "--once",
 	"top end": "0x1", "top owner": "/", "top release": "10.0.0.1", "top slow": "10.0.0.1", "tree": "", "watch": "/", "word": "dump",
-	"multi": "", "put": "/a x", "append": "/a x", "trace": "",
+	"multi": "", "put": "/a x", "append": "/a x", "trace": "", "history": "", "undo": "/a",
 	"getAcl": "/", "setAcl": "/a world:anyone:cdrwa", "setquota": "-n 1 /a", "listquota": "/a", "delquota": "/a", "whoami": "",
 	"elect-leader": "", "config show": "",
 }

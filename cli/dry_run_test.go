@@ -26,6 +26,7 @@ var dryRuns = map[string][]string{
 		"--path /app DATA used",
 	},
 	"deleteall": {"/app --server used"},
+	"undo":      {"--yes /app --server used"},
 	"import":    {"empty", "--replace used", "ZOOKEEPER empty", "SERVER empty"},
 	"migrate":   {"--ensemble-stopped --finish ZOOKEEPER following"},
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/storage/wal"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -52,7 +53,7 @@ func TestHistory(t *testing.T) {
 	data := writeLog(t, transaction(tree.OpCreate2, create), transaction(tree.OpSetData, set), transaction(tree.OpDelete, remove),
 		transaction(tree.OpMulti, multi), transaction(tree.OpDeleteRecursive, recursive), transaction(tree.OpCloseSession, nil),
 		transaction(tree.OpSetData, []byte("cut")))
-	const at = " at=1970-01-01T00:00:00.007Z"
+	const at = " at=1970-01-01T00:00:00.007Z zxid=0x10000000"
 	for _, c := range []struct {
 		flag string
 		want []string
@@ -61,13 +62,13 @@ func TestHistory(t *testing.T) {
 			"closeSession 1 6", "setData 1 7"}},
 		{"--long", []string{
 			`epoch 1 0`,
-			`create2 1 1 session=0xff server=2 time=7 path="/a"` + at,
-			`setData 1 2 session=0xff server=2 time=7 path="/a"` + at,
-			`delete 1 3 session=0xff server=2 time=7 path="/a"` + at,
-			`multi 1 4 session=0xff server=2 time=7` + at + ` check="/a" setData="/a"`,
-			`deleteRecursive 1 5 session=0xff server=2 time=7 path="/b"` + at,
-			`closeSession 1 6 session=0xff server=2 time=7 at=1970-01-01T00:00:00.007Z reason=closed`,
-			`setData 1 7 session=0xff server=2 time=7` + at,
+			`create2 1 1 session=0xff server=2 time=7 path="/a"` + at + `1`,
+			`setData 1 2 session=0xff server=2 time=7 path="/a"` + at + `2`,
+			`delete 1 3 session=0xff server=2 time=7 path="/a"` + at + `3`,
+			`multi 1 4 session=0xff server=2 time=7` + at + `4 check="/a" setData="/a"`,
+			`deleteRecursive 1 5 session=0xff server=2 time=7 path="/b"` + at + `5`,
+			`closeSession 1 6 session=0xff server=2 time=7 at=1970-01-01T00:00:00.007Z zxid=0x100000006 reason=closed`,
+			`setData 1 7 session=0xff server=2 time=7` + at + `7`,
 		}},
 		{"--output=json", []string{
 			`{"op":"epoch","zxid":"0x100000000"}`,
@@ -159,7 +160,7 @@ func TestHistorySaysWhoAndWhy(t *testing.T) {
 	data := incidentLog(t, "b\x1b[2J\n\u202e\u200f\u009b")
 	_, long, _ := run("", "history", "--long", "--replay", data)
 	for _, want := range []string{
-		`createSession 1 1 session=0x100000001 server=2 time=1769860801000 at=2026-01-31T12:00:01.000Z address=10.0.0.7 result=ok`,
+		`createSession 1 1 session=0x100000001 server=2 time=1769860801000 at=2026-01-31T12:00:01.000Z zxid=0x100000001 address=10.0.0.7 result=ok`,
 		`identity="digest:alice" result=ok created="/app/lock-0000000000"`,
 		`address=10.0.0.7 identity="digest:alice" reason=expired result=ok ephemeral="/app/lock-0000000000"`,
 		`address=10.0.1.8 identity="digest:b\x1b[2J\n\u202e\u200f\u009b" result=BADVERSION`,
@@ -193,4 +194,29 @@ func TestHistoryTellsRefusedValuesFromWrittenOnes(t *testing.T) {
 	require.Zero(t, status, stderr)
 	require.Contains(t, stdout, `value="second"`)
 	require.Contains(t, stderr, "warning: values up to 0x100000003 were not replayed")
+}
+
+func TestHistoryAsksTheCluster(t *testing.T) {
+	s := newUndoSite(t)
+	s.sessions(undoTree, "create /config outside")
+	_, err := s.dial().Multi(t.Context(), new(client.Ops).Set("/config", nil, -1).Set("/app/config", []byte("green"), -1))
+	require.NoError(t, err)
+	s.sessions("deleteall /app")
+	ask := func(flags ...string) (stdout string) {
+		status, stdout, stderr := run("", append([]string{"history"}, flags...)...)
+		require.Zero(t, status, stderr)
+		require.Contains(t, stderr, "reaches back to the cluster's first transaction")
+		return stdout
+	}
+	_, fromDirectory, _ := run("", "history", s.data, "--path", "/config", "--values")
+	require.Contains(t, fromDirectory, "outside")
+	require.Contains(t, ask("--server", s.address, "--path", "/config", "--values"), fromDirectory)
+	require.Empty(t, ask("--server", s.address, "--until", "1m"))
+
+	require.Regexp(t, `^create2 .* path="/config" value="blue" .*\nmulti .* setData="/config" value="green"\ndeleteRecursive .* path="/" .*\n$`,
+		ask("--server", s.address+"/app", "--path", "/config", "--values"))
+	require.Regexp(t, `\ndeleteRecursive .* path="/" .*\n$`, ask("--server", s.address+"/app/sub"))
+	all := ask("--server", s.address+"/app", "-o", "json")
+	require.NotContains(t, all, "/app")
+	require.Equal(t, 2, strings.Count(all, `"/config"`), all)
 }

@@ -46,6 +46,7 @@ var guides = map[string]string{
 	"simulate":      "../internals/correctness.md#the-simulator",
 	"status":        "../operate/monitoring.md",
 	"top":           "../operate/clients.md",
+	"undo":          "../operate/restore.md",
 	"trace":         "../internals/walkthrough.md",
 	"watch":         "command-line.md#watch",
 }

@@ -21,7 +21,7 @@ var readCommands = []string{"backup list", "backup show", "backup verify", "comp
 	"launcher", "node list", "simulate", "status", "top owner", "trace", "version", "word", cobra.ShellCompRequestCmd}
 
 // guessNamingCommands say which server they have chosen if the user has named none. The shell does that itself.
-var guessNamingCommands = []string{"import", "backup restore", "migrate", "follow", "node add", "node remove", "node replace",
+var guessNamingCommands = []string{"import", "backup restore", "undo", "migrate", "follow", "node add", "node remove", "node replace",
 	"top end", "top slow", "top release", "chat", "bench", "fault"}
 
 // nameOf returns a command's name without the program's, such as "backup create".

@@ -52,6 +52,7 @@ type Tree struct {
 	imageMark uint16 // identifies the current image; see znode.imageMark
 
 	touchedPaths touchedPaths
+	observer     *observer // see Observe
 
 	hashed   *znode // the node whose path hashes are cached in lastHash
 	lastHash pathHash
@@ -143,7 +144,7 @@ func (t *Tree) parentOf(path []byte) *znode {
 // attach adds a complete node, whose ACL is already counted, to the tree and to every index. The
 // caller updates the parent's own fields.
 func (t *Tree) attach(n *znode) {
-	t.touchedPaths.note(n, false)
+	t.noteTouch(n, false)
 	t.nodes.insert(n)
 	invariant.Hold(t.link(n), "a node is added twice")
 	t.digest += t.statTerm(n)
@@ -178,7 +179,7 @@ func (t *Tree) link(n *znode) bool {
 
 // detach is the inverse of attach. The node's memory and its ACL reference are kept until the transaction ends.
 func (t *Tree) detach(n *znode) {
-	t.touchedPaths.note(n, true)
+	t.noteTouch(n, true)
 	invariant.Hold(n.childCount() == 0, "a node with children is removed")
 	t.preserveInImage(n)
 	t.quotaDetached(n)

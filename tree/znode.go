@@ -287,7 +287,7 @@ func dataTermAt(n *znode, path *pathHash) uint64 {
 // beginChange and endChange surround a change to n's fields. Together they update the digest, and beginChange writes
 // the old version to a running image.
 func (t *Tree) beginChange(n *znode) {
-	t.touchedPaths.note(n, true)
+	t.noteTouch(n, true)
 	t.preserveInImage(n)
 	t.digest -= t.statTerm(n)
 }

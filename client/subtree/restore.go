@@ -38,9 +38,11 @@ type saved struct {
 	create     client.CreateOptions
 	counter    int64 // the number of its next sequential child
 	revision   revision
+	pzxid      int64
 	parent     *saved
 	children   []*saved
 	isAncestor bool // it is above the subtree, and stays as it is if it exists
+	isExtra    bool // it is only in the current tree, so nothing but its path is set
 }
 
 // revision identifies the last write of a node. It includes the times, because a cluster whose disks were rolled back
@@ -66,12 +68,22 @@ func (s *saved) isUntouched(now *client.Stat) bool {
 
 // Saved is a subtree of an earlier state, with the nodes above it.
 type Saved struct {
-	top  *saved
-	root string // of the subtree
+	top      *saved
+	root     string     // of the subtree
+	isAbsent bool       // the root did not exist
+	guard    *undoGuard // nil unless it comes from an Undo
 }
 
 // Save takes the subtree at root from all nodes of a tree, which come parents first. It leaves out ephemeral nodes and /zookeeper.
 func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
+	s, err := save(nodes, root)
+	if err == nil && s.isAbsent {
+		return nil, fmt.Errorf("%s did not exist, or was ephemeral", root)
+	}
+	return s, err
+}
+
+func save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 	if zpath.Within(root, systemPath) {
 		return nil, fmt.Errorf("%s belongs to the servers", root)
 	}
@@ -83,7 +95,7 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 		if !zpath.Within(p, root) && !zpath.Within(root, p) || zpath.Within(p, systemPath) || n.Kind == wire.NodeEphemeral {
 			continue
 		}
-		s := &saved{path: p, data: bytes.Clone(n.Data), counter: n.Created, revision: savedRevision(n), isAncestor: !zpath.Within(p, root)}
+		s := &saved{path: p, data: bytes.Clone(n.Data), counter: n.Created, revision: savedRevision(n), pzxid: n.Pzxid, isAncestor: !zpath.Within(p, root)}
 		if acl == nil || !bytes.Equal(rawACL, n.ACL.Bytes()) {
 			rawACL, acl = bytes.Clone(n.ACL.Bytes()), n.ACL.List()
 		}
@@ -101,10 +113,10 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 		}
 		byPath[p] = s
 	}
-	if byPath[root] == nil {
-		return nil, fmt.Errorf("%s did not exist, or was ephemeral", root)
+	if byPath["/"] == nil {
+		return nil, errors.New("the nodes lack the root")
 	}
-	return &Saved{byPath["/"], root}, nil
+	return &Saved{top: byPath["/"], root: root, isAbsent: byPath[root] == nil}, nil
 }
 
 // Restore returns a subtree to the saved state, while other clients work: it deletes, changes and creates nodes with ordinary
@@ -116,19 +128,22 @@ func Save(nodes iter.Seq[*wire.MirrorNode], root string) (*Saved, error) {
 // there are ephemeral nodes below it, it keeps its current kind instead. If it is then a container or has a TTL, the
 // servers will delete it once it is empty, so Restore does the rest of its work and then returns an error.
 func (s *Saved) Restore(ctx context.Context, zk *client.Client, dryRun bool, onAction func(Action, string)) error {
-	r := &restoration{zk: zk, onAction: onAction}
+	if s.guard != nil && !dryRun {
+		return s.undo(ctx, zk, onAction)
+	}
+	r := &restoration{zk: zk, onAction: onAction, guard: s.guard}
 	if dryRun {
 		r.dryRun = &dryRestore{ledger: &ledger{zk: zk}}
 	}
-	return r.run(ctx, s.top)
+	return r.run(ctx, s)
 }
 
 // Rehearse is a dry run of Restore that also returns the steps for counters. It fails with client.ErrQuotaExceeded if
 // the restore would stop at a hard quota.
 func (s *Saved) Rehearse(ctx context.Context, zk *client.Client, onAction func(Action, string)) (Outlook, error) {
 	dry := &dryRestore{ledger: readLedger(ctx, zk, s.root)}
-	r := &restoration{zk: zk, onAction: onAction, dryRun: dry}
-	err := r.run(ctx, s.top)
+	r := &restoration{zk: zk, onAction: onAction, dryRun: dry, guard: s.guard}
+	err := r.run(ctx, s)
 	outlook := Outlook{Counters: dry.counters}
 	if err == nil {
 		outlook.Quotas, err = dry.ledger.verdict()
@@ -136,12 +151,18 @@ func (s *Saved) Rehearse(ctx context.Context, zk *client.Client, onAction func(A
 	return outlook.sorted(), err
 }
 
-func (r *restoration) run(ctx context.Context, top *saved) error {
+func (r *restoration) run(ctx context.Context, s *Saved) error {
 	if err := r.zk.Sync(ctx, "/"); err != nil {
 		return err
 	}
-	all, err := diffTree(ctx, r.zk, top)
+	all, err := diffTree(ctx, r.zk, s.top)
 	if err != nil {
+		return err
+	}
+	if s.isAbsent {
+		all[0].unsaved = []string{s.root}
+	}
+	if err := r.guard.check(all); err != nil {
 		return err
 	}
 	r.unsettled, r.createdEarly, r.recreated = map[*saved]bool{}, map[*saved]bool{}, map[*saved]bool{}

@@ -54,6 +54,9 @@ func (r *restoration) removeExtra(ctx context.Context, all []*nodeDiff) error {
 	if err != nil {
 		return err
 	}
+	if err := r.guard.check(extra); err != nil {
+		return err
+	}
 	return r.remove(ctx, extra)
 }
 
@@ -67,7 +70,7 @@ func (r *restoration) remove(ctx context.Context, nodes []*nodeDiff) error {
 			inUse[path.Dir(d.path)] = true
 			r.onAction(Kept, d.path)
 		default:
-			if err := r.add(ctx, write{Action: Deleted, saved: d.saved, oldBytes: d.stat.DataLength}); err != nil {
+			if err := r.add(ctx, d.write(Deleted)); err != nil {
 				return err
 			}
 		}
@@ -82,7 +85,7 @@ func (r *restoration) shrink(ctx context.Context, all []*nodeDiff) error {
 			continue
 		}
 		d.dataDiffers = false
-		if err := r.add(ctx, write{Action: DataSet, saved: d.saved, oldBytes: d.stat.DataLength}); err != nil {
+		if err := r.add(ctx, d.write(DataSet)); err != nil {
 			return err
 		}
 	}
@@ -120,12 +123,12 @@ func (r *restoration) restoreNode(ctx context.Context, d *nodeDiff) error {
 		return nil
 	}
 	if d.dataDiffers {
-		if err := r.add(ctx, write{Action: DataSet, saved: d.saved, oldBytes: d.stat.DataLength}); err != nil {
+		if err := r.add(ctx, d.write(DataSet)); err != nil {
 			return err
 		}
 	}
 	if d.aclDiffers {
-		return r.add(ctx, write{Action: ACLSet, saved: d.saved})
+		return r.add(ctx, d.write(ACLSet))
 	}
 	return nil
 }

@@ -180,7 +180,7 @@ func (d *nodeDiff) markDeleted() {
 func listSubtrees(ctx context.Context, zk *client.Client, paths []string) ([]*nodeDiff, error) {
 	unsaved := func(paths []string) (nodes []*nodeDiff) {
 		for _, p := range paths {
-			nodes = append(nodes, &nodeDiff{saved: &saved{path: p}})
+			nodes = append(nodes, &nodeDiff{saved: &saved{path: p, isExtra: true}})
 		}
 		return nodes
 	}

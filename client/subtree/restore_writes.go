@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -14,6 +15,7 @@ type restoration struct {
 	zk       *client.Client
 	dryRun   *dryRestore // nil if the changes are made
 	onAction func(Action, string)
+	guard    *undoGuard // nil if the writes replace whatever they find
 
 	pending      []write
 	pendingBytes int
@@ -55,8 +57,14 @@ const counterRaised Action = "raise"
 type write struct {
 	Action
 	*saved
-	raiseTo  int64 // for counterRaised
-	oldBytes int32 // the length of the data that is replaced or deleted
+	raiseTo  int64    // for counterRaised
+	oldBytes int32    // the length of the data that is replaced or deleted
+	found    revision // of the node that is changed or deleted
+}
+
+// write returns a change of the current node.
+func (d *nodeDiff) write(action Action) write {
+	return write{Action: action, saved: d.saved, oldBytes: d.stat.DataLength, found: revisionOf(&d.stat)}
 }
 
 // isSeparate reports whether the write cannot be part of a batch's transaction.
@@ -78,6 +86,9 @@ func (r *restoration) add(ctx context.Context, w write) error {
 	if !w.isSeparate() {
 		size += len(w.data)
 	}
+	if r.guard != nil { // for the check
+		size += len(w.path)
+	}
 	for _, a := range w.create.ACL {
 		size += len(a.String())
 	}
@@ -95,21 +106,24 @@ func (r *restoration) add(ctx context.Context, w write) error {
 }
 
 // flush sends the pending writes: one transaction, then all ACLs together, and then all counters, which may need those
-// ACLs. If other clients have changed the nodes in the meantime, it sends the affected writes one by one.
+// ACLs. If other clients have changed the nodes in the meantime, it sends the affected writes one by one, unless it has a guard.
 func (r *restoration) flush(ctx context.Context) error {
 	writes := r.pending
 	r.pending = nil
 	r.pendingBytes = 0
 	clear(r.unsettled)
 	isDone := make([]bool, len(writes))
-	if batch := slices.DeleteFunc(slices.Clone(writes), write.isSeparate); len(batch) == 0 || r.send(ctx, batch...) == nil {
+	failures := make([]error, len(writes))
+	batchErr := r.send(ctx, slices.DeleteFunc(slices.Clone(writes), write.isSeparate)...)
+	if batchErr == nil {
 		for i, w := range writes {
 			isDone[i] = !w.isSeparate()
 		}
 		sendAll := func(action Action, limit int) {
 			parallel.For(len(writes), limit, func(i int) {
 				if writes[i].Action == action {
-					isDone[i] = r.sendOne(ctx, writes[i]) == nil
+					failures[i] = r.sendOne(ctx, writes[i])
+					isDone[i] = failures[i] == nil
 				}
 			})
 		}
@@ -117,6 +131,9 @@ func (r *restoration) flush(ctx context.Context) error {
 		sendAll(counterRaised, concurrencyMax)
 	}
 	var err error
+	if r.guard != nil {
+		err = r.guard.explain(cmp.Or(batchErr, cmp.Or(failures...)))
+	}
 	for i, w := range writes {
 		if !isDone[i] && err == nil {
 			w.Action, err = r.upsert(ctx, w)
@@ -132,6 +149,9 @@ func (r *restoration) flush(ctx context.Context) error {
 func (r *restoration) sendOne(ctx context.Context, w write) error {
 	switch w.Action {
 	case ACLSet:
+		if r.guard != nil {
+			return r.guard.setACL(ctx, r.zk, w)
+		}
 		_, err := r.zk.SetACL(ctx, w.path, w.create.ACL, client.AnyVersion)
 		return err
 	case counterRaised:
@@ -211,15 +231,26 @@ func (r *restoration) restoreExisting(ctx context.Context, s *saved) (Action, er
 }
 
 func (r *restoration) send(ctx context.Context, writes ...write) error {
+	if len(writes) == 0 {
+		return nil
+	}
 	var ops client.Ops
+	if r.guard != nil {
+		ops.CheckNotExists(r.guard.mark)
+	}
 	for _, w := range writes {
+		version := client.AnyVersion
+		if r.guard != nil && w.Action != Created {
+			version = w.found.version
+			ops.CheckCzxid(w.path, w.found.czxid, version) // versions begin at 0 in a node that is created again
+		}
 		switch w.Action {
 		case Created:
 			ops.Create(w.path, w.data, w.create)
 		case DataSet:
-			ops.Set(w.path, w.data, client.AnyVersion)
+			ops.Set(w.path, w.data, version)
 		default:
-			ops.Delete(w.path, client.AnyVersion)
+			ops.Delete(w.path, version)
 		}
 	}
 	_, err := r.zk.Multi(ctx, &ops)

@@ -31,7 +31,9 @@ var operatorCommands = []struct {
 	{line: "word envi", output: "Environment", noSession: true},
 	{line: "fault none", output: "none", noSession: true},
 	{line: "node invite", output: "ZABKEEPER_TOKEN="},
-	{line: "backup create DIR", output: "znodes"},
+	{line: "backup create DIR", output: "up to"},
+	{line: "history --path /undone", output: "result=ok"},
+	{line: "undo --yes /undone", output: "in use and kept"},
 	{line: "elect-leader", output: "leads epoch", noSession: true},
 }
 
@@ -59,6 +61,7 @@ tls = {unified = true, certificate = "%[1]s/server-1.pem", trusted = "%[1]s/ca.p
 		"ordinary":    certificate("client") + " --auth digest:super:wrong",
 	}
 	for login, flags := range logins {
+		processes.Must(t, processes.Binary, "put", "--server", cluster.Servers[0].Client, "/undone", login)
 		for _, c := range operatorCommands {
 			cluster.AwaitServing(cluster.Servers...)
 			dir := t.TempDir()

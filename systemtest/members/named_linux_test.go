@@ -76,6 +76,7 @@ var uses = map[string]use{
 	"top release":    {args: "192.0.2.1", mayFail: true},
 	"top slow":       {args: "192.0.2.1", mayFail: true},
 	"trace":          {until: "tracing server"},
+	"undo":           {args: "--yes /a"},
 	"watch":          {args: "--initial /whose -- cat", until: "-cluster"},
 	"word":           {args: "srvr"},
 }

@@ -74,6 +74,7 @@ var finiteCommands = map[string]string{
 	"top release":    "192.0.2.1",
 	"top slow":       "192.0.2.1",
 	"tree":           "$P",
+	"undo":           "--yes $P",
 	"whoami":         "",
 	"word":           "srvr",
 }

@@ -81,6 +81,14 @@ var jobs = []job{
 		name: "backup restore of ACLs", line: undo, after: withoutCopy, requests: 4,
 		before: slices.Concat(withBackup, []string{"cli SERVER setAcl -R /copy ip:127.0.0.0/8:cdrwa"}),
 	},
+	{
+		name: "backup restore of 3 changes", line: undo, after: withoutCopy,
+		before: slices.Concat(withBackup, []string{"cli SERVER set /copy new", "cli SERVER create /copy/new", "cli SERVER setAcl /copy ip:127.0.0.0/8:cdrwa"}),
+	},
+	{
+		name: "undo of 3 deletions", line: "undo --yes --auth " + superLogin + " --server LINK /copy", after: withoutCopy,
+		before: slices.Concat(withCopy, []string{"cli SERVER create -p /copy/a/b/c", "cli SERVER deleteall /copy/a"}),
+	},
 	{name: "Cache", line: "RECIPE", requests: 2, kazoo: true, onPage: true},
 	{name: "Barrier", line: "RECIPE", anyShape: true, kazoo: true},
 	{name: "Counter", line: "RECIPE", anyShape: true, kazoo: true},

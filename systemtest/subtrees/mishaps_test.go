@@ -40,6 +40,7 @@ var writers = []writer{
 	{name: "deleteall in batches", run: func(t *trial) bool { return tryDeletion(t, "-b", "5") }},
 	{name: "edit", run: tryEdit},
 	{name: "backup restore", run: tryRestore, onlyZabkeeper: true},
+	{name: "undo", run: tryUndo, onlyZabkeeper: true},
 	{name: "page imports", run: tryImportOnPage, anonymous: true, onPage: true},
 	{name: "page deletes", run: tryDeletionOnPage, onPage: true},
 }
@@ -212,6 +213,19 @@ func tryEdit(t *trial) bool {
 		want["/data/public"] = znode{Data: []byte("mine"), ACL: want["/data/public"].ACL}
 	}
 	assert.Equal(t, want, got)
+	return succeeded
+}
+
+func tryUndo(t *trial) bool {
+	if t.login == ownerLogin {
+		t.asOwner("", "cli", t.server.Client, "deleteall", t.root+"/app/data")
+		t.login = superLogin
+	}
+	succeeded := t.run("", "undo", "--yes", "--server", t.address, t.root+"/app/data").status == 0
+	t.wantDataDeleted(false)
+	if succeeded {
+		assert.Equal(t, t.before.exported(), t.settled("/app"))
+	}
 	return succeeded
 }
 

@@ -3,6 +3,7 @@ package backups
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -149,25 +151,40 @@ type nodeJSON struct {
 var kindNames = map[wire.NodeKind]string{wire.NodePersistent: "persistent", wire.NodeEphemeral: "ephemeral", wire.NodeContainer: "container", wire.NodeTTL: "ttl"}
 
 func newBackupShowCommand(env *cluster.Environment) *cobra.Command {
-	return &cobra.Command{
+	var at, root string
+	c := &cobra.Command{
 		Use:   "show BACKUP",
 		Short: "Print what is in a backup, or in a data directory, as JSON",
 		Long: `Print every znode with all its numbers, a line each and parents first. With the data
 directory of a server it is the state as of the last transaction in its log; the server
-may be running. 'zabkeeper history' prints the transactions themselves.
+may be running. 'zabkeeper history' prints the transactions themselves. With --at, it is an
+earlier state, which needs continuous backups, or a log that goes back that far.
 
 The field data is in base64, and version counts the changes of the data. ctime and mtime
 are milliseconds since 1970. A znode with a TTL also has ttl_ms, which counts from mtime.`,
-		Example: "  zabkeeper backup show /backups/2026-01-31T04-00-00Z",
-		Args:    argumentsCheck(backupArgument),
+		Example: `  zabkeeper backup show /backups/2026-01-31T04-00-00Z
+  zabkeeper backup show --path /app/config --at 15m /backups`,
+		Args: argumentsCheck(backupArgument),
 		RunE: func(c *cobra.Command, args []string) error {
-			state, err := backup.ReadBest(c.Context(), args[0], time.Time{}, backupPrinter(env))
+			if len(root) > 1 {
+				root = strings.TrimSuffix(root, "/")
+			}
+			if wire.CheckPath(root) != wire.OK {
+				return fmt.Errorf("--path: %q is not the path of a znode, such as /app/config", root)
+			}
+			state, err := readAt(c.Context(), args[0], at, backupPrinter(env))
 			if err != nil {
-				return console.Exit(console.StatusFailed, err)
+				return err
+			}
+			if _, exists := state.Tree.Stat(root); !exists {
+				return console.Failed(fmt.Errorf("%s did not exist after %s; choose another time with --at", wording.PrintableLine(root), describeEnd(&state)))
 			}
 			out := bufio.NewWriter(env.Stdout)
 			hex := func(n int64) string { return fmt.Sprintf("0x%x", n) }
-			for n := range state.Tree.MirrorNodes {
+			for n := range state.Tree.ScanNodes {
+				if !zpath.Within(string(n.Path), root) {
+					continue
+				}
 				node := nodeJSON{Path: string(n.Path), Kind: kindNames[n.Kind], Data: n.Data, Czxid: hex(n.Czxid), Mzxid: hex(n.Mzxid), Pzxid: hex(n.Pzxid),
 					Ctime: n.Ctime, Mtime: n.Mtime, Version: n.Version, Aversion: n.Aversion, Created: n.Created}
 				switch n.Kind {
@@ -187,6 +204,23 @@ are milliseconds since 1970. A znode with a TTL also has ttl_ms, which counts fr
 			return out.Flush()
 		},
 	}
+	c.Flags().StringVar(&at, "at", "", atUsage)
+	c.Flags().StringVar(&root, "path", "/", "only this znode, and those below it")
+	return c
+}
+
+// readAt returns the state that the value of --at selects.
+func readAt(ctx context.Context, source, at string, report func(string)) (state backup.Loaded, _ error) {
+	until, z, err := parseTimeOrZxid(at, time.Now())
+	switch {
+	case err != nil:
+		return state, fmt.Errorf("--at: %w", err)
+	case z != 0:
+		state, err = backup.ReadUpTo(ctx, source, z, report)
+	default:
+		state, err = backup.ReadBest(ctx, source, until, report)
+	}
+	return state, console.Failed(err)
 }
 
 func newBackupZooKeeperCommand(env *cluster.Environment) *cobra.Command {

@@ -90,7 +90,7 @@ the damage, and says what is lost. It does not change the directory.`,
 	}
 	r.output.AddTo(c)
 	f := c.Flags()
-	f.StringVar(&r.at, "at", "", "a time with its zone, such as '2026-01-31 12:34:56Z'; how long ago, such as 15m; or a zxid, such as 0x10000002a")
+	f.StringVar(&r.at, "at", "", atUsage)
 	f.StringVar(&r.path, "path", "", "restore only this subtree, while the cluster serves")
 	f.BoolVar(&r.DryRun, "dry-run", false, "print what would be done, but do nothing")
 	f.BoolVar(&r.salvage, "salvage", false, "restore what a damaged data directory has before the damage")
@@ -190,13 +190,13 @@ func (r *restorer) printLoss(loss *backup.Loss) error {
 	return console.PrintResult(r.env.Stdout, r.output, loss.String(), map[string]any{"loss": loss.String()})
 }
 
-func (r *restorer) targetCluster() backup.Target {
-	return backup.Target{Servers: r.target.Servers, Asker: r.target.Asker(), Dial: cluster.DialOperator(r.target)}
+func targetOf(c *cluster.Cluster) backup.Target {
+	return backup.Target{Cluster: c, Servers: c.Servers, Asker: c.Asker(), Dial: cluster.DialOperator(c)}
 }
 
 // restoreTree replaces the cluster's tree.
 func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
-	if err := r.CheckCluster(ctx, state, r.targetCluster()); err != nil {
+	if err := r.CheckCluster(ctx, state, targetOf(r.target)); err != nil {
 		return err
 	}
 	copier := migration.NewCopier(ctx, cluster.DialOperator(r.target))
@@ -270,8 +270,10 @@ func (r *restorer) printRestored(state backup.Loaded, copied migration.Progress)
 // memory limit.
 func spareMemory() {
 	gctune.Tighten()
-	gctune.Limit(resources.Memory().Bytes)
+	limitMemory()
 }
+
+func limitMemory() { gctune.Limit(resources.Memory().Bytes) }
 
 // describeEnd says where a state ends.
 func describeEnd(state *backup.Loaded) string {

@@ -3,6 +3,7 @@ package backups
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -24,11 +25,16 @@ func (r *restorer) offerHistories(err error) error {
 	return errors.New(text + several.Advice)
 }
 
-// restoreCommand returns the command that restores a source with these flags. It does not repeat a password.
+// restoreCommand returns the command that restores a source with these flags.
 func restoreCommand(flags *pflag.FlagSet, source string, servers []string) string {
-	words := []string{"zabkeeper", "backup", "restore"}
+	return "zabkeeper backup restore " + strings.Join(append(flagWords(flags), quoted(append([]string{source}, servers...))...), " ")
+}
+
+// flagWords returns the flags that were given, for a command line, except the named ones. It does not repeat a password.
+func flagWords(flags *pflag.FlagSet, except ...string) (words []string) {
 	flags.Visit(func(f *pflag.Flag) {
 		switch value := f.Value.String(); {
+		case slices.Contains(except, f.Name):
 		case f.Name == "auth":
 			words = append(words, "--auth", "LOGIN")
 		case value == f.NoOptDefVal:
@@ -40,8 +46,12 @@ func restoreCommand(flags *pflag.FlagSet, source string, servers []string) strin
 			words = append(words, "--"+f.Name+"="+remedy.Quote(value))
 		}
 	})
-	for _, argument := range append([]string{source}, servers...) {
+	return words
+}
+
+func quoted(arguments []string) (words []string) {
+	for _, argument := range arguments {
 		words = append(words, remedy.Quote(argument))
 	}
-	return strings.Join(words, " ")
+	return words
 }

@@ -22,6 +22,8 @@ var (
 // clockSkewMax is a generous bound on the difference between the cluster's clock and this machine's.
 const clockSkewMax = 10 * time.Minute
 
+const atUsage = "a time with its zone, such as '2026-01-31 12:34:56Z'; how long ago, such as 15m; or a zxid, such as 0x10000002a"
+
 // parseTimeOrZxid parses the value of --at. It returns either a time or a zxid, or neither if the text is empty.
 func parseTimeOrZxid(text string, now time.Time) (time.Time, zxid.Zxid, error) {
 	digits, isZxid := strings.CutPrefix(text, "0x")

@@ -13,9 +13,10 @@ func (c *Cluster) Asker() remote.Asker {
 	return remote.Asker{Dial: c.Dialer, TLS: c.Dialer != nil, Timeout: remote.AskTime}
 }
 
-// Failed is console.Failed, but gives the exit status for no servers if package remote has found none.
+// Failed is console.Failed, but gives the exit status for no servers if Dial or package remote has found none.
 func Failed(err error) error {
-	if _, none := errors.AsType[*remote.NoServerError](err); none {
+	_, unreachable := errors.AsType[*UnreachableError](err)
+	if _, none := errors.AsType[*remote.NoServerError](err); none || unreachable {
 		return console.Exit(console.StatusNoServers, err)
 	}
 	return console.Failed(err)

@@ -13,5 +13,6 @@ import (
 // Commands returns the commands for a running cluster.
 func Commands(env *cluster.Environment) []*cobra.Command {
 	return append(env.Connecting(newStatusCommand(env), newTraceCommand(env), newWordCommand(env), newNodeCommand(env)),
-		newTopCommand(env), newBalanceCommand(env), backups.Command(env), newHistoryCommand(env), newLauncherCommand(env))
+		newTopCommand(env), newBalanceCommand(env), backups.Command(env), newHistoryCommand(env), backups.UndoCommand(env),
+		newLauncherCommand(env))
 }

@@ -29,6 +29,7 @@ func historyLine(e *backup.HistoryEntry, long, values bool, f *backup.HistoryFil
 		add(" %s", valueText(&e.HistoryDetails))
 	}
 	add(" at=%s", time.UnixMilli(e.TimeMs).UTC().Format("2006-01-02T15:04:05.000Z"))
+	add(" zxid=%s", e.Zxid)
 	add(" address=%s", e.Address)
 	for _, name := range e.Identities {
 		add(" identity=%q", name)

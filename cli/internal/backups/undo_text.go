@@ -1,0 +1,133 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zabkeeper/zabkeeper/backup"
+	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+)
+
+// createsShownMax limits the creates in a plan, so that it fits on the screen with its question.
+const createsShownMax = 10
+
+// say prints a text for people, or else the value, unless that is nil. Flush reports a failure.
+func (u *undoer) say(text string, value map[string]any) {
+	if value != nil || u.output == console.Text {
+		_ = console.PrintResult(u.out, u.output, text, value)
+	}
+}
+
+// printChange prints who made the change, and what of it stays.
+func (u *undoer) printChange(c *backup.Change, command string) {
+	text := c.Describe(u.show)
+	ephemerals, elsewhere := []string{}, []string{}
+	for _, path := range c.Ephemerals {
+		ephemerals = append(ephemerals, u.chroot.Strip(path))
+		text += "\ncannot come back, because it is ephemeral: " + u.show(path)
+	}
+	if c.MayBeOlder {
+		text += "\ncannot come back: what this session may have deleted before the log begins"
+	}
+	if c.Break != nil {
+		text += "\nnot undone: what this session has deleted before " + c.Break.Zxid.String()
+	}
+	for _, path := range c.Elsewhere {
+		if u.chroot.Has(path) {
+			elsewhere = append(elsewhere, u.chroot.Strip(path))
+			text += "\nalso changed, and not undone: " + u.show(path)
+		}
+	}
+	if c.ElsewhereHasMore {
+		text += "\nalso changed, and not undone: further paths"
+	}
+	u.say(text, map[string]any{
+		"op":         c.First.Op.String(),
+		"zxid":       c.First.Zxid.String(),
+		"time":       c.First.At.UnixMilli(),
+		"session":    fmt.Sprintf("0x%x", c.First.Session),
+		"address":    c.First.Client.Address,
+		"identities": append([]string{}, c.First.Client.Identities...),
+		"ephemerals": ephemerals,
+		"elsewhere":  elsewhere,
+		"partial":    c.MayBeOlder || c.Break != nil,
+		"command":    command,
+	})
+}
+
+// printPlan prints the writes that the undo would make, and returns their number.
+func (u *undoer) printPlan(ctx context.Context) (writes int, _ error) {
+	var lines []func() // a refusal may still follow
+	creates := 0
+	count, outlook, err := u.Run(ctx, true, func(action subtree.Action, path string) {
+		if action == subtree.Kept {
+			return
+		}
+		writes++
+		if action == subtree.Created {
+			if creates++; creates > createsShownMax && !u.dryRun {
+				return
+			}
+		}
+		lines = append(lines, func() { printAction(u.out, u.output, action, u.chroot.Strip(path)) })
+	})
+	if err != nil || writes == 0 {
+		return 0, err
+	}
+	for _, printLine := range lines {
+		printLine()
+	}
+	if more := writes - len(lines); more > 0 {
+		u.say(fmt.Sprintf("create %d more, which --dry-run lists", more), nil)
+	}
+	for i := range outlook.Counters {
+		outlook.Counters[i].Path = u.chroot.Strip(outlook.Counters[i].Path)
+	}
+	for _, message := range outlook.Quotas {
+		u.Report(message)
+	}
+	printCounts(u.out, u.output, u.show(u.Path), true, count, outlook, nil)
+	return writes, nil
+}
+
+// explainRefusal adds to an error of Find who has written later, and what can be done instead.
+func (u *undoer) explainRefusal(err error) error {
+	later, ok := errors.AsType[*backup.LaterWriteError](err)
+	if !ok {
+		return fmt.Errorf("nothing was undone: %w", err)
+	}
+	text := fmt.Sprintf("nothing was undone, because of a later write at or below %s\n", u.show(u.Path))
+	before := "TIME"
+	if c := later.Change; c != nil {
+		text += "  the change: " + c.Describe(u.show) + "\n"
+		if c.Deleted > 0 { // otherwise it may be the create of long ago, which the user hardly means
+			before = (c.First.Zxid - 1).String()
+		}
+	}
+	text += "  the write:  " + later.Write.Describe(u.show) + "\n"
+	if later.Write.CanBeUndone() {
+		text += "to undo that write instead: " + u.commandFor(later.Write.Path, later.Write.Zxid) + "\n"
+	}
+	return errors.New(text + u.adviseRestore(before))
+}
+
+func (u *undoer) adviseRestore(at string) string {
+	source := "DATA_DIR"
+	if u.Source != "" {
+		source = remedy.Quote(u.Source)
+	}
+	return fmt.Sprintf("to see what going back in spite of it would lose: zabkeeper backup restore --dry-run --path %s --at %s %s",
+		remedy.Quote(u.Path), at, source)
+}
+
+// adviseUnseen ends the message about a write that only the live tree shows.
+func (u *undoer) adviseUnseen(c *backup.Change) string {
+	text := "; 'zabkeeper history --path' shows by whom"
+	if u.Source != "" {
+		text += fmt.Sprintf(". %s lacks that write; if it was an interrupted undo, add --zxid %s", u.Source, c.First.Zxid)
+	}
+	return text
+}

@@ -24,6 +24,7 @@ type serverLogins struct {
 	steps   int // how many of the three keys are on
 	own     string
 	callers []string
+	more    string // further lines of the zoo.cfg
 }
 
 var requiredLogins = serverLogins{steps: 3, own: "first", callers: []string{"first"}}
@@ -42,7 +43,7 @@ func (l serverLogins) write(t *testing.T, c *processes.Cluster, s *processes.Ser
 	for _, key := range []string{"enableSasl", "learnerRequireSasl", "serverRequireSasl"}[:l.steps] {
 		text += "quorum.auth." + key + "=true\n"
 	}
-	c.WriteZooCfg(s, text+processes.ServerLines(c.Servers...))
+	c.WriteZooCfg(s, text+l.more+processes.ServerLines(c.Servers...))
 	require.NoError(t, os.WriteFile(filepath.Join(s.Dir, "jaas.conf"), []byte(jaas+"; };"), 0o600))
 }
 
@@ -67,14 +68,14 @@ func TestLoginsChangeByRestarts(t *testing.T) {
 	writer := writes.Start(t, c.Connect(t), "/written-", 10*time.Millisecond)
 	first, both, second := []string{"first"}, []string{"first", "second"}, []string{"second"}
 	for _, next := range []serverLogins{
-		{1, "first", first},
-		{2, "first", first},
-		{3, "first", first},
-		{3, "first", both},
-		{3, "second", both},
-		{3, "second", second},
-		{2, "second", second},
-		{1, "second", second},
+		{steps: 1, own: "first", callers: first},
+		{steps: 2, own: "first", callers: first},
+		{steps: 3, own: "first", callers: first},
+		{steps: 3, own: "first", callers: both},
+		{steps: 3, own: "second", callers: both},
+		{steps: 3, own: "second", callers: second},
+		{steps: 2, own: "second", callers: second},
+		{steps: 1, own: "second", callers: second},
 		{},
 	} {
 		for _, s := range c.Servers {
@@ -103,7 +104,7 @@ func TestLoginsOfANewServer(t *testing.T) {
 	c.Start(guest)
 	awaitLog(guest, "--zoocfg")
 
-	serverLogins{3, "other", []string{"other"}}.write(t, c, guest)
+	serverLogins{steps: 3, own: "other", callers: []string{"other"}}.write(t, c, guest)
 	guest.Args = guest.ZabkeeperArgs(processes.Binary, "--join", member.Client, "--host", "127.0.0.9")
 	guest.Kill()
 	c.Start(guest)
@@ -125,7 +126,9 @@ func TestLoginsOfCommands(t *testing.T) {
 	line := fmt.Sprintf("server.1=127.0.0.1:%d:%d;%d", ports[0], ports[1], ports[2])
 	require.NoError(t, os.WriteFile(ensemble, []byte(line), 0o600))
 	require.NoError(t, os.WriteFile(secret, []byte("0123456789abcdefghijklmnopqrstuvwxyzABCDEFGH"), 0o600))
-	member := requiredLogins.start(t, "--tls", secret).AwaitLeader()
+	logins := requiredLogins
+	logins.more = "operators=\njoinWithoutToken=true\n" // so that the commands must join as followers
+	member := logins.start(t, "--tls", secret).AwaitLeader()
 	at := fmt.Sprintf("127.0.0.1:%d:%d", ports[3], ports[4])
 	backup := []string{"backup", "create", "--tls", secret, filepath.Join(dir, "backups"), member.Client}
 	lead := []string{"lead", "--tls", secret, "--at", at, ensemble, member.Client}

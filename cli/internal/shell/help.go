@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -110,7 +111,7 @@ func helpText(name string) (string, error) {
 	if name != "" {
 		c := commandNamed(name)
 		if c == nil {
-			return "", &usageError{fmt.Sprintf("unknown command %q%s", name, didYouMean(name))}
+			return "", &usageError{fmt.Sprintf("unknown command %q%s", name, cmp.Or(Habit(name), didYouMean(name)))}
 		}
 		return reflow.Help(c.help()), nil
 	}

@@ -6,16 +6,16 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/jcmturner/gofork/encoding/asn1"
-	"github.com/jcmturner/gokrb5/v8/asn1tools"
-	"github.com/jcmturner/gokrb5/v8/crypto"
-	"github.com/jcmturner/gokrb5/v8/gssapi"
-	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
-	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
-	"github.com/jcmturner/gokrb5/v8/iana/msgtype"
-	"github.com/jcmturner/gokrb5/v8/messages"
-	"github.com/jcmturner/gokrb5/v8/spnego"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/go-krb5/krb5/asn1tools"
+	"github.com/go-krb5/krb5/crypto"
+	"github.com/go-krb5/krb5/gssapi"
+	"github.com/go-krb5/krb5/iana/asn1apptag"
+	"github.com/go-krb5/krb5/iana/keyusage"
+	"github.com/go-krb5/krb5/iana/msgtype"
+	"github.com/go-krb5/krb5/messages"
+	"github.com/go-krb5/krb5/spnego"
+	"github.com/go-krb5/krb5/types"
+	"github.com/go-krb5/x/encoding/asn1"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 )
 
@@ -132,7 +132,7 @@ func newAPRep(a *types.Authenticator, key types.EncryptionKey) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot compute the server's proof: %w", err)
 	}
-	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(part, asnAppTag.EncAPRepPart), key,
+	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(part, asn1apptag.EncAPRepPart), key,
 		keyusage.AP_REP_ENCPART, 0)
 	if err != nil {
 		return nil, fmt.Errorf("cannot compute the server's proof: %w", err)
@@ -146,7 +146,7 @@ func newAPRep(a *types.Authenticator, key types.EncryptionKey) ([]byte, error) {
 		return nil, fmt.Errorf("cannot compute the server's proof: %w", err)
 	}
 	const apRep = 0x0200
-	inner := append(binary.BigEndian.AppendUint16(mechanism, apRep), asn1tools.AddASNAppTag(rep, asnAppTag.APREP)...)
+	inner := append(binary.BigEndian.AppendUint16(mechanism, apRep), asn1tools.AddASNAppTag(rep, asn1apptag.APREP)...)
 	return asn1tools.AddASNAppTag(inner, 0), nil
 }
 

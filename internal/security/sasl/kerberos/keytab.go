@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/jcmturner/gokrb5/v8/keytab"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/go-krb5/krb5/keytab"
+	"github.com/go-krb5/krb5/types"
 
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 )

@@ -7,9 +7,7 @@
 // that the client sends with its ticket. It remembers authenticators only for the allowed clock skew, so the memory for
 // them is bounded by the number of logins in that time.
 //
-// The library gokrb5 has had no release since 2023, so this package adds the checks of realms and key types that it
-// lacks. The fork oiweiwei/gokrb5.fork is maintained, but it is made for clients, and adds single DES. The forks of go-krb5
-// and grafana have not been tried.
+// The library is go-krb5/krb5, the maintained successor of gokrb5. This package adds checks of realms and key types to it.
 package kerberos
 
 import (
@@ -19,10 +17,10 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
-	"github.com/jcmturner/gokrb5/v8/iana/nametype"
-	"github.com/jcmturner/gokrb5/v8/keytab"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/go-krb5/krb5/iana/etypeID"
+	"github.com/go-krb5/krb5/iana/nametype"
+	"github.com/go-krb5/krb5/keytab"
+	"github.com/go-krb5/krb5/types"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"

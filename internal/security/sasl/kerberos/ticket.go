@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
-	"github.com/jcmturner/gokrb5/v8/messages"
-	"github.com/jcmturner/gokrb5/v8/service"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/go-krb5/krb5/iana/errorcode"
+	"github.com/go-krb5/krb5/messages"
+	"github.com/go-krb5/krb5/service"
+	"github.com/go-krb5/krb5/types"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 )
 

@@ -10,19 +10,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jcmturner/gofork/encoding/asn1"
-	"github.com/jcmturner/gokrb5/v8/asn1tools"
-	"github.com/jcmturner/gokrb5/v8/client"
-	"github.com/jcmturner/gokrb5/v8/config"
-	"github.com/jcmturner/gokrb5/v8/crypto"
-	"github.com/jcmturner/gokrb5/v8/iana/asnAppTag"
-	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
-	"github.com/jcmturner/gokrb5/v8/iana/keyusage"
-	"github.com/jcmturner/gokrb5/v8/iana/nametype"
-	"github.com/jcmturner/gokrb5/v8/keytab"
-	"github.com/jcmturner/gokrb5/v8/messages"
-	"github.com/jcmturner/gokrb5/v8/spnego"
-	"github.com/jcmturner/gokrb5/v8/types"
+	"github.com/go-krb5/krb5/asn1tools"
+	"github.com/go-krb5/krb5/client"
+	"github.com/go-krb5/krb5/config"
+	"github.com/go-krb5/krb5/crypto"
+	"github.com/go-krb5/krb5/iana/asn1apptag"
+	"github.com/go-krb5/krb5/iana/etypeID"
+	"github.com/go-krb5/krb5/iana/keyusage"
+	"github.com/go-krb5/krb5/iana/nametype"
+	"github.com/go-krb5/krb5/keytab"
+	"github.com/go-krb5/krb5/messages"
+	"github.com/go-krb5/krb5/spnego"
+	"github.com/go-krb5/krb5/types"
+	"github.com/go-krb5/x/encoding/asn1"
 	"github.com/stretchr/testify/require"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 )
@@ -34,10 +34,10 @@ func issue(t *testing.T, keys *keytab.Keytab, change func(*messages.EncTicketPar
 	part := messages.EncTicketPart{Flags: types.NewKrbFlags(), CRealm: "R", CName: cl.Credentials.CName(), AuthTime: now,
 		EndTime: now.Add(time.Hour), Key: types.EncryptionKey{KeyType: etypeID.AES128_CTS_HMAC_SHA1_96, KeyValue: make([]byte, 16)}}
 	change(&part)
-	plain, err := asn1.Marshal(part)
+	plain, err := asn1.Marshal(part, asn1.WithMarshalSlicePreserveTypes(true), asn1.WithMarshalSliceAllowStrings(true))
 	require.NoError(t, err)
 	own := keys.Entries[len(keys.Entries)-1]
-	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(plain, asnAppTag.EncTicketPart), own.Key, keyusage.KDC_REP_TICKET, 1)
+	sealed, err := crypto.GetEncryptedData(asn1tools.AddASNAppTag(plain, asn1apptag.EncTicketPart), own.Key, keyusage.KDC_REP_TICKET, 1)
 	require.NoError(t, err)
 	token, err := spnego.NewKRB5TokenAPREQ(cl, messages.Ticket{TktVNO: 5, Realm: own.Principal.Realm, EncPart: sealed,
 		SName: types.NewPrincipalName(nametype.KRB_NT_PRINCIPAL, server)}, part.Key, nil, nil)

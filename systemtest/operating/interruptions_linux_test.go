@@ -220,7 +220,12 @@ func (b *commandBench) interrupt(t *testing.T, line string, connected bool, sign
 		defer stall.end()
 		// Some commands wait for their server as long as it takes.
 		defer time.AfterFunc(12*time.Second, func() { _ = cmd.Process.Signal(syscall.SIGTERM) }).Stop()
-		if <-ended == nil {
+		err := <-ended
+		if err == nil && signal == nil && strings.HasPrefix(line, "backup create") { // it has turned to the member's own address
+			if _, err := processes.Run("backup", "verify", filepath.Join(cmd.Dir, "backups")); err != nil {
+				t.Errorf("%s: status 0 without a backup: %v", line, err)
+			}
+		} else if err == nil {
 			t.Errorf("%s: status 0 after %v; it was connected: %v; %s", line, signal, connected, &output)
 		}
 	}

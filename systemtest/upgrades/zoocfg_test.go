@@ -108,7 +108,8 @@ func TestUpgradeWithZooCfg(t *testing.T) {
 	writer.Check(connect())
 
 	local.Env = []string{"ZABKEEPER_TOKEN=" + strings.Repeat("0", 32)} // so that it does not invite itself
-	out, err := local.Cmd(processes.Binary, "backup", "create", t.TempDir(), local.Client).CombinedOutput()
+	// The released program joins as a follower, although it is an operator.
+	out, err := local.Cmd(releases.Program(t, releases.Last(t)), "backup", "create", t.TempDir(), local.Client).CombinedOutput()
 	require.Error(t, err)
 	require.Contains(t, string(out), "the token is not valid")
 }

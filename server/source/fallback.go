@@ -20,7 +20,7 @@ func (r Request) choose(ctx context.Context, dir string, admitted func()) (*pull
 		return nil, nil, err
 	}
 	reader, refusal := openReader(ctx, encrypted)
-	if ctx.Err() != nil || refusal == nil && !(r.Lasting && reader.LacksFailover(ctx)) {
+	if ctx.Err() != nil || refusal == nil && (!r.Lasting || !reader.LacksFailover(ctx)) {
 		return reader, nil, refusal
 	}
 	started, err := follower.Start(ctx, follower.Request{

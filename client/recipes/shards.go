@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,15 +66,16 @@ func (s *Shards) Run(ctx context.Context, work func(ctx context.Context, partiti
 	if s.partitions < 1 || s.partitions > partitionsMax {
 		return fmt.Errorf("shards %s: %w: %d is not between 1 and %d", s.path, ErrPartitions, s.partitions, partitionsMax)
 	}
-	return retryInNewSession(ctx, s.c, func(ctx context.Context) error {
-		ctx, fail := context.WithCancelCause(ctx)
+	return retryInNewSession(ctx, s.c, func(pinned context.Context) error {
+		ctx, fail := context.WithCancelCause(pinned)
 		in := &instance{Shards: s, id: newID()[:memberIDLength], work: work, fail: fail, stops: map[int]context.CancelFunc{}}
 		fail(in.followPlan(ctx))
 		// Leave first, so that the successors already wait when the work on a partition returns.
 		left := cleanUp(ctx, s.c, func(ctx context.Context) error { return remove(ctx, s.c, zpath.Child(s.child(shardsMembers), in.id)) })
 		in.workers.Wait()
 		left.awaitBriefly()
-		return context.Cause(ctx)
+		// The cause of the caller's context is not ours: if it were an expiry, Run would begin again forever.
+		return cmp.Or(pinned.Err(), context.Cause(ctx))
 	})
 }
 

@@ -139,3 +139,18 @@ func TestShardsEndWithAMistake(t *testing.T) {
 		}
 	})
 }
+
+// An errgroup cancels its context with the first error, which may be that of an election whose session has expired.
+func TestShardsEndWithTheirContextWhateverItsCause(t *testing.T) {
+	withFixture(t, func(w *fixture) {
+		c, err := client.DialService(w.Context(), client.Options{Servers: []string{"a:1"}, Dialer: w.server.Dial})
+		require.NoError(w, err)
+		defer w.close(c)
+		ctx, fail := context.WithCancelCause(w.Context())
+		err = recipes.NewShards(c, "/s", 1, "a").Run(ctx, func(context.Context, int, int64) error {
+			fail(client.ErrSessionExpired)
+			return nil
+		})
+		require.ErrorIs(w, err, context.Canceled)
+	})
+}

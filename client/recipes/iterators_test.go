@@ -69,6 +69,21 @@ func TestNoConsumerSeesAHalfLoadedList(t *testing.T) {
 	})
 }
 
+func TestAnUpdateOfAMemberAddsNoMember(t *testing.T) {
+	withFixture(t, func(w *fixture) {
+		c := w.dial()
+		defer w.close(c)
+		require.NoError(w, recipes.Update(w.Context(), c, "/m/a", func([]byte) ([]byte, error) { return nil, nil }))
+		require.Len(w, w.names(c, "/m"), 2)
+		for members, err := range recipes.Members(w.Context(), c, "/m") {
+			require.NoError(w, err)
+			require.Len(w, members, 1)
+			require.Equal(w, "/m/a", members[0].Path)
+			break
+		}
+	})
+}
+
 func TestRegistrationSaysWhenAndKeepsItsLatestData(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		c, earlier := w.dial(), w.dial()

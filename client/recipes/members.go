@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"slices"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -18,9 +20,9 @@ func Members(ctx context.Context, c *client.Client, dir string) iter.Seq2[[]Node
 	return func(yield func([]Node, error) bool) {
 		cache := NewCache(c, dir)
 		due := true
-		changed := func(change Change) { due = due || wire.Parent(change.Path) == dir }
+		changed := func(change Change) { due = due || wire.Parent(change.Path) == dir && !holdsMarkers(change.Node) }
 		err := cache.run(ctx, changed, func() error {
-			if due && !yield(cache.Children(dir), nil) {
+			if due && !yield(slices.DeleteFunc(cache.Children(dir), holdsMarkers), nil) {
 				return errBreak
 			}
 			due = false
@@ -31,3 +33,6 @@ func Members(ctx context.Context, c *client.Client, dir string) iter.Seq2[[]Node
 		}
 	}
 }
+
+// holdsMarkers reports whether a znode is the one that an Update of its sibling leaves for a while.
+func holdsMarkers(n Node) bool { return strings.HasSuffix(n.Path, onceSuffix) }

@@ -35,7 +35,7 @@ func main() {
 	}
 }
 
-// A job may be repeated after a crash. Whatever it writes to should refuse a lower token than it has seen.
+// A job may be repeated when its partition moves. Whatever it writes to should refuse a lower token than it has seen.
 type job func(partition, offset int, token int64) error
 
 func logJob(partition, offset int, token int64) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,8 @@ type pulled struct {
 	reader  *pull.Reader
 	head    atomic.Pointer[wal.Position] // the latest that a quorum has confirmed; each continues the one before
 	refusal atomic.Pointer[error]        // why the servers have refused the latest confirmation; nil if they have not
+
+	confirming sync.Mutex // keeps the head from going back
 
 	alive   context.Context
 	end     context.CancelCauseFunc
@@ -42,15 +45,23 @@ func errUnconfirmed(cause error) error {
 	return fmt.Errorf("no quorum has confirmed that the backup is current: %w", cause)
 }
 
-// Load implements Source.
+// Load implements Source. Applied then includes the state, so that the previous archive can reach it, and leaves no gap.
 func (p *pulled) Load(ctx context.Context) (Loaded, error) {
+	state, err := p.newest(ctx)
+	if err == nil {
+		_, err = p.Confirm(ctx)
+	}
+	return state, err
+}
+
+func (p *pulled) newest(ctx context.Context) (Loaded, error) {
 	newest, err := p.reader.Newest(ctx)
 	return Loaded{State: newest.State, At: newest.At, Confirmed: newest.Confirmed}, err
 }
 
 // LoadAndClose implements Source.
 func (p *pulled) LoadAndClose(ctx context.Context) (Loaded, error) {
-	state, err := p.Load(ctx)
+	state, err := p.newest(ctx)
 	return state, errors.Join(err, p.Close())
 }
 
@@ -72,6 +83,8 @@ func (p *pulled) ReadLog(after wal.Position, _ int) ([]byte, error) {
 
 // Confirm implements Source.
 func (p *pulled) Confirm(ctx context.Context) (Proof, error) {
+	p.confirming.Lock()
+	defer p.confirming.Unlock()
 	asked := time.Now()
 	head, err := p.reader.Confirm(ctx, *p.head.Load())
 	// The log no longer links the two heads. An archive cannot reach the new one either, so none gets its proof.
@@ -96,10 +109,24 @@ func (p *pulled) Confirm(ctx context.Context) (Proof, error) {
 	return Proof{Zxid: head.Zxid, At: asked}, nil
 }
 
-// KeepConfirming implements Source. The pause is short, because only confirmed transactions are archived.
+const (
+	// confirmPause is short, because only confirmed transactions are archived, so the loss of all servers costs the writes of one pause.
+	confirmPause = 100 * time.Millisecond
+	// idleProofEvery saves the folder most of the proofs that differ only in their time.
+	idleProofEvery = time.Second / 2
+)
+
+// KeepConfirming implements Source.
 func (p *pulled) KeepConfirming(ctx context.Context, confirmed func(Proof)) {
-	for again := true; again; again = wait.For(time.Second/2, ctx.Done()) {
-		if proof, err := p.Confirm(ctx); err == nil {
+	var last Proof
+	for pause := time.Duration(0); wait.For(pause, ctx.Done()); {
+		proof, err := p.Confirm(ctx)
+		pause = confirmPause
+		switch {
+		case err != nil:
+			pause = idleProofEvery
+		case proof.Zxid != last.Zxid || proof.At.Sub(last.At) >= idleProofEvery:
+			last = proof
 			confirmed(proof)
 		}
 	}

@@ -88,7 +88,10 @@ func (c *connection) whileAlive(ctx context.Context) (context.Context, func()) {
 	}
 }
 
-var errStalled = errors.New("the server is busy, or its disk is behind")
+var (
+	errStalled    = errors.New("the server is busy, or its disk is behind")
+	errUnreadable = errors.New("cannot read its files; see its log")
+)
 
 // ask sends a request, and repeats it for a while if the server is busy or the reply is not good enough. The function may be nil.
 func (c *connection) ask(ctx context.Context, q wire.CopyRequest, suffices func(*wire.CopyResponse) bool) (wire.CopyResponse, error) {
@@ -126,7 +129,7 @@ func (c *connection) explain(err error) error {
 	case errors.Is(err, client.ErrBadVersion):
 		return ErrOtherHistory
 	case errors.Is(err, wire.ErrSystem):
-		return fmt.Errorf("%w: %s cannot read its files; see its log", ErrRemoved, *c.address.Load())
+		return fmt.Errorf("%w: %s %w", ErrRemoved, *c.address.Load(), errUnreadable)
 	case errors.Is(err, client.ErrNotReadOnly):
 		return errNoLeader
 	case errors.Is(err, context.Canceled) && c.alive.Err() != nil:

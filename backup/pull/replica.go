@@ -23,12 +23,19 @@ type Current struct {
 	Confirmed time.Time
 }
 
-// loadTries limits how often Newest begins again with another snapshot.
-const loadTries = 5
+const (
+	// loadTries limits how often Newest begins again with another snapshot.
+	loadTries = 5
+	// repairPause, doubled for each try, gives a server that has found its log damaged the time to write a snapshot.
+	repairPause = time.Second
+)
 
 // Newest returns the current state of the cluster.
 func (r *Reader) Newest(ctx context.Context) (c Current, err error) {
-	for range loadTries {
+	for try := range loadTries {
+		if errors.Is(err, errUnreadable) {
+			wait.For(repairPause<<(try-1), ctx.Done())
+		}
 		if c, err = r.load(ctx); !errors.Is(err, ErrRemoved) {
 			break
 		}

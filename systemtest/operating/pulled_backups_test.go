@@ -3,6 +3,7 @@ package operating
 import (
 	"bytes"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -303,4 +304,23 @@ func TestTokenForJoiningCopiesNothingThroughTheClientPort(t *testing.T) {
 	require.True(t, found, out)
 	processes.Must(t, "env", "ZABKEEPER_TOKEN="+token[:32], processes.Binary, "backup", "create", t.TempDir(), cluster.Addresses()[0])
 	require.NotContains(t, cluster.Servers[0].ReadLog(), copiedLine, "it must have joined as a follower")
+}
+
+func TestBackupWaitsForTheRepairOfALog(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 1)
+	const value = "the value that rots"
+	s.runCommand("create", "/early", value)
+	s.runCommand("create", "/late")
+	logs, err := filepath.Glob(filepath.Join(s.Servers[0].Data, "log", "log.*"))
+	require.NoError(t, err)
+	content, err := os.ReadFile(logs[0])
+	require.NoError(t, err)
+	file, err := os.OpenFile(logs[0], os.O_WRONLY, 0)
+	require.NoError(t, err)
+	_, err = file.WriteAt([]byte("X"), int64(bytes.Index(content, []byte(value))))
+	require.NoError(t, errors.Join(err, file.Close()))
+
+	s.runCommand("backup", "create", s.backups)
+	requireBackupHas(t, s.backups, "/late")
 }

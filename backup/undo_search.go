@@ -49,6 +49,7 @@ type Change struct {
 	Break *Write
 
 	before        map[string]*wire.MirrorNode // as in subtree.Undo
+	follows       *Change                     // another session's deleteall, not undone, after which there were only single deletions
 	isOverwritten bool                        // there is a write after it, other than its undo
 	isUndone      bool                        // an undo has begun
 	mayBeUndo     bool                        // it may itself be an undo, whose mark is before the records that were read
@@ -234,7 +235,7 @@ func (s *search) add(w *Write, txn *tree.Transaction) {
 	case isLatest && !c.isUndone && w.onlyDeletes && !w.isWhole() && facts.deleting == c.Last.Zxid:
 		s.extend(w, txn)
 	case s.beginsChange(w):
-		s.change = &Change{First: *w, before: map[string]*wire.MirrorNode{}}
+		s.change = &Change{First: *w, before: map[string]*wire.MirrorNode{}, follows: s.deleteAllBefore(w)}
 		s.noteDoubts(w, txn)
 		s.extend(w, txn)
 	case isLatest:
@@ -265,6 +266,19 @@ func (s *search) beginsChange(w *Write) bool {
 	// Applications create a missing parent at once. Whoever undoes a deleteall does not mean that create.
 	followsDeleteAll := c != nil && c.Deleted > 1 && c.Last.replacesRoot && !c.isUndone
 	return !followsDeleteAll || !w.replacesRoot || w.onlyDeletes || w.Session == c.Last.Session
+}
+
+// deleteAllBefore returns the value of Change.follows for a change that begins with this write.
+func (s *search) deleteAllBefore(w *Write) *Change {
+	switch c := s.change; {
+	case c == nil, c.isUndone, w.Path == s.root, w.isWhole():
+		return nil
+	case c.Deleted <= 1:
+		return c.follows
+	case c.Last.Session != w.Session:
+		return c
+	}
+	return nil
 }
 
 // noteDoubts notes what is unknown about the beginning of a new change.

@@ -138,6 +138,8 @@ func TestUndoRefuses(t *testing.T) {
 	}{
 		{[]string{"deleteall /app/sub", "set /app/config green"}, "/app", "the write:  setData of /app/config"},
 		{[]string{"deleteall /app/sub;setAcl /app/config world:anyone:r"}, "/app", "the write:  setACL of /app/config"},
+		{[]string{"deleteall /app/sub", "delete /app/queue/job-0000000000"}, "/app", "the write:  delete of /app/queue/job-0000000000"},
+		{[]string{"deleteall -b 2 /app/sub", "delete /app/config", "create /app/x;delete /app/x"}, "/app", "the change: deletion of 3 znodes"},
 		{[]string{"set /app green", "create /app/x;delete /app/x;create /app/y"}, "/app", "later write"},
 		{[]string{"deleteall /app", "create /app"}, "/app", "the change: deletion of 7 znodes"},
 		{[]string{"set /app/config green"}, "/app", "zabkeeper undo /app/config"},

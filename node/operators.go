@@ -29,6 +29,9 @@ func (n *Node) newTop() *topserver.Server {
 	})
 }
 
+// Sessions returns what this server knows about sessions, for the web page.
+func (n *Node) Sessions() top.Sessions { return n.top }
+
 // untilStopped calls f with a context that ends when the server stops.
 func (n *Node) untilStopped(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())

@@ -49,7 +49,7 @@ func (p *process) serveAdmin(port *httpPort, n *node.Node) error {
 		Admit:    func(r *http.Request) (page.Browser, error) { return n.AdmitWebClient(r) },
 		Status:   n.DialInternal,
 		Others:   others,
-		Commands: c.Admin.Commands,
+		Sessions: n.Sessions(),
 		Write:    c.Admin.Write,
 
 		FrameBytesMax: c.FrameBytesMax,

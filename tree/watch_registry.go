@@ -438,3 +438,35 @@ func (r *WatchRegistry) ForEachDataWatch(fn func(path string, id WatcherID), pau
 		}
 	}
 }
+
+// WatchesOf yields the paths that a connection watches, each with its kind: data, children or recursive. They come in
+// any order, and one may come twice. It calls the function 'pause' as ForEachDataWatch does.
+func (r *WatchRegistry) WatchesOf(id WatcherID, pause func()) iter.Seq2[string, string] {
+	return func(yield func(path, kind string) bool) {
+		_ = r.data.watchesOf(id, "data", pause, yield) && r.child.watchesOf(id, "children", pause, yield)
+	}
+}
+
+func (t *watchTable) watchesOf(id WatcherID, kind string, pause func(), yield func(path, kind string) bool) bool {
+	w := t.watchers[id]
+	if w == nil {
+		return true
+	}
+	// These slices keep their elements during a pause, because a sweep copies the live ones to a new list.
+	for _, list := range [][]*pathWatches{w.list, t.oldLists[id]} {
+		for n, p := range list {
+			if n%watchesAtOnce == watchesAtOnce-1 {
+				pause()
+			}
+			i, found := p.find(id)
+			if !found {
+				continue
+			}
+			mode := p.entries[i].mode()
+			if mode&^modeRecursive != 0 && !yield(p.path, kind) || mode&modeRecursive != 0 && !yield(p.path, "recursive") {
+				return false
+			}
+		}
+	}
+	return true
+}

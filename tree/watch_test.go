@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -506,4 +507,19 @@ func TestWatchRequestsWithNulls(t *testing.T) {
 			t.Errorf("%v %q: got %v, %d watches; want %v and none", test.op, test.body, got, f.watches.Count(), test.want)
 		}
 	}
+}
+
+func TestWatchesOfOneConnection(t *testing.T) {
+	r := NewWatchRegistry()
+	r.Add(1, WatchData, []byte("/data"))
+	r.Add(1, WatchData, []byte("/fired"))
+	r.Add(2, WatchData, []byte("/other"))
+	r.AddPersistent(1, wire.WatchPersistent, []byte("/both"))
+	r.AddPersistent(1, wire.WatchRecursive, []byte("/deep"))
+	r.takeData("/fired", nil)
+	var got []string
+	for path, kind := range r.WatchesOf(1, func() {}) {
+		got = append(got, path+" "+kind)
+	}
+	require.ElementsMatch(t, []string{"/data data", "/both data", "/both children", "/deep recursive"}, got)
 }

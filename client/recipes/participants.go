@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
@@ -55,7 +56,13 @@ func Participants(ctx context.Context, c *client.Client, dir string) (holders, w
 // HasKnownName reports whether a znode's name is one that a known library gives its participants. Participants also
 // returns other ephemeral, sequential znodes, but those alone do not show that their parent is a lock.
 func HasKnownName(name string) bool {
-	return isPlainID(name) || isParticipant(name)
+	queue := queueOf([]string{name}, allInfixes...)
+	if len(queue) == 0 {
+		return isPlainID(name)
+	}
+	// An infix that begins with a letter may be the end of another word, as in "block-".
+	id := queue[0].id
+	return name[len(id)] == '_' || isPlainID(id) || strings.TrimRightFunc(id, unicode.IsLetter) == id
 }
 
 // visibleChildren lists a folder whose path was derived from another one, and so may be invalid.

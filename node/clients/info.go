@@ -73,6 +73,14 @@ func (c *Conn) Session() (id uint64, remote string) {
 	return id, c.client.Remote()
 }
 
+// Sees returns a function that reports whether the client may list every ancestor of a path. The function is not safe
+// for concurrent use, and its caller holds no lock.
+func (c *Conn) Sees() func(path string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.client.Sees()
+}
+
 // Grown returns the bytes that the connection's writes have added to the tree.
 func (c *Conn) Grown() int64 { return c.treeGrowth.Load() }
 

@@ -29,7 +29,7 @@ func newPage(t *testing.T, write bool) *Page {
 	address, stop, err := clienttest.New().Listen()
 	require.NoError(t, err)
 	t.Cleanup(stop)
-	p := New(Options{Admit: browser(func() (net.Conn, error) { return net.Dial("tcp", address) }).admit, Commands: "/commands", Write: write})
+	p := New(Options{Admit: browser(func() (net.Conn, error) { return net.Dial("tcp", address) }).admit, Write: write})
 	t.Cleanup(p.Close)
 	return p
 }

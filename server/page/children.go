@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net/http"
 	"path"
+	"slices"
+	"strconv"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -51,26 +53,37 @@ type listing struct {
 }
 
 // listChildren returns a listing. Finding the kinds takes one request for each child, so the browser asks for them only
-// when it sees new children.
+// when it sees new children. A page begins after a name, but that of a lock after a number of rows.
 func listChildren(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	dir := r.FormValue("path")
-	page, err := c.ListPage(ctx, dir,
-		client.PageOptions{Prefix: r.FormValue("prefix"), After: r.FormValue("after"), Limit: pageLength, Stats: true})
-	if err != nil {
-		return nil, err
+	prefix, after := r.FormValue("prefix"), r.FormValue("after")
+	list, err := listPage(ctx, c, dir, prefix, after)
+	first := list // whether dir is a lock must not depend on the page or the filter
+	if err == nil && list.Count <= queueMax && prefix+after != "" {
+		first, err = listPage(ctx, c, dir, "", "")
 	}
-	list := listing{Children: []child{}, More: page.More, Count: page.Stat.NumChildren}
-	for _, listed := range page.Children {
-		entry := childOf(listed)
-		if r.Form.Has("kinds") && listed.HasStat && listed.Stat.EphemeralOwner == 0 {
-			if entry.kind, err = kindOf(ctx, c, path.Join(dir, listed.Name)); err != nil {
+	if err == nil && list.Count <= queueMax && slices.ContainsFunc(first.Children, looksLikeParticipant) {
+		skip, _ := strconv.Atoi(r.FormValue("skip")) // 0 after an error
+		err = list.showAsLock(ctx, c, dir, prefix, skip)
+	}
+	if err != nil || !r.Form.Has("kinds") {
+		return list, err
+	}
+	for i := range list.Children {
+		if entry := &list.Children[i]; entry.Stat != nil && entry.Stat.Owner == "" {
+			if entry.kind, err = kindOf(ctx, c, path.Join(dir, entry.Name)); err != nil {
 				return nil, err
 			}
 		}
-		list.Children = append(list.Children, entry)
 	}
-	if list.Count <= queueMax {
-		list.Lock, err = describeLock(ctx, c, dir, list.Children)
+	return list, nil
+}
+
+func listPage(ctx context.Context, c *client.Client, dir, prefix, after string) (listing, error) {
+	page, err := c.ListPage(ctx, dir, client.PageOptions{Prefix: prefix, After: after, Limit: pageLength, Stats: true})
+	list := listing{Children: []child{}, More: page.More, Count: page.Stat.NumChildren}
+	for _, listed := range page.Children {
+		list.Children = append(list.Children, childOf(listed))
 	}
 	return list, err
 }

@@ -84,7 +84,7 @@ func TestLocksOfTheRecipes(t *testing.T) {
 func TestUnknownNamesAloneAreNoLock(t *testing.T) {
 	f := newFixture(t)
 	f.create("/service/member_", queued)
-	f.create("/service/member_", queued)
+	f.create("/service/block-", queued)
 	var list listing
 	f.get("/api/children?path=/service", &list)
 	if list.Lock != nil || list.Children[1].Place != 0 {
@@ -105,9 +105,29 @@ func TestHolderOnALaterPage(t *testing.T) {
 	f.wantLock("/lock", 1, pageLength)
 	var list listing
 	f.get("/api/children?path=/lock", &list)
-	if holder := list.Lock.Holders[0]; holder.Name != "z-lock-0000000000" || holder.Stat.Owner == "" || list.Children[0].Place != 2 {
+	if holder := list.Lock.Holders[0]; holder.Name != "z-lock-0000000000" || holder.Stat.Owner == "" || list.Children[0].Place != 1 || !list.More {
 		t.Errorf("the holder is %+v, and the first child %+v", holder, list.Children[0])
 	}
+}
+
+func TestEachParticipantIsOneRow(t *testing.T) {
+	f := newFixture(t)
+	const readers = pageLength + 10
+	for i := range readers {
+		f.must(recipes.NewRWLock(f.c, "/lock", recipes.LockOptions{Identifier: fmt.Sprint("web", i)}).Read().Acquire(t.Context()))
+	}
+	f.create("/lock/settings", client.CreateOptions{})
+	var first, second, filtered listing
+	f.get("/api/children?path=/lock", &first)
+	f.get(fmt.Sprint("/api/children?path=/lock&after=x&skip=", pageLength), &second)
+	rows := slices.Concat(first.Children, second.Children)
+	require.Len(t, rows, readers+1)
+	for i, row := range rows[:readers] {
+		require.Equal(t, fmt.Sprint("web", i), row.Participant)
+	}
+	require.Equal(t, 1, first.Lock.Others)
+	f.get("/api/children?path=/lock&prefix=web209", &filtered)
+	require.Len(t, filtered.Children, 1)
 }
 
 func TestKinds(t *testing.T) {

@@ -45,7 +45,11 @@ func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 		s.Voter = s.Voter || len(all) == 1
 		servers = append(servers, s)
 	}
-	respond(w, map[string]any{"servers": servers, "verdict": withoutZnodes(diagnosis.Diagnose(all))})
+	answer := map[string]any{"servers": servers, "verdict": withoutZnodes(diagnosis.Diagnose(all))}
+	if leader := diagnosis.UnreachedLeader(all); leader != nil {
+		answer["unreached_leader"] = leader.Number
+	}
+	respond(w, answer)
 }
 
 // withoutZnodes removes the names of znodes from a verdict. The other servers reveal those names because they trust

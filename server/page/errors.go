@@ -18,13 +18,19 @@ import (
 var (
 	errUnknownOutcome = errors.New("the change was sent, but not confirmed, so its outcome is unknown; " +
 		"it may still take effect; look before you try again")
-	errSlow = fmt.Errorf("the server is working, but needs more than the %v that the page allows", requestTimeout)
+	// It is in the past tense, because the page goes on showing it after the server has recovered.
+	errNotSent = errors.New("nothing was saved, because this server had no leader or was still catching up at that moment; try again")
+	errSlow    = fmt.Errorf("the server is working, but needs more than the %v that the page allows", requestTimeout)
 )
+
+// isOutage reports whether a request has failed because this server does not serve clients.
+func isOutage(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrConnectionLoss)
+}
 
 // isInterruption reports whether a request has ended without an answer from the server.
 func isInterruption(err error) bool {
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrConnectionLoss) ||
-		errors.Is(err, client.ErrSessionExpired) || errors.Is(err, client.ErrClosed)
+	return isOutage(err) || errors.Is(err, client.ErrSessionExpired) || errors.Is(err, client.ErrClosed)
 }
 
 // outcomeOf returns the error to report for a write. Every action passes its write's error through it.
@@ -57,6 +63,7 @@ func refuse(w http.ResponseWriter, err error) {
 		status int
 	}{
 		{client.ErrNoNode, http.StatusNotFound},
+		{errDeleted, http.StatusNotFound},
 		{client.ErrNoAuth, http.StatusForbidden},
 		{top.ErrNotFound, http.StatusNotFound},
 		{top.ErrNotOperator, http.StatusForbidden},
@@ -97,10 +104,13 @@ func refuse(w http.ResponseWriter, err error) {
 	if errors.Is(err, client.ErrAuthFailed) {
 		text = "wrong user or password"
 	}
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrConnectionLoss) {
+	if isOutage(err) {
 		text = "this server does not serve clients at the moment: it has no leader or is still catching up"
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]string{"error": text})
+	_ = json.NewEncoder(w).Encode(struct {
+		Error       string `json:"error"`
+		Unconfirmed bool   `json:"unconfirmed,omitempty"` // the change may have taken effect
+	}{text, errors.Is(err, errUnknownOutcome)})
 }

@@ -9,9 +9,11 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
 //go:embed page
@@ -25,8 +27,8 @@ type Options struct {
 	Status client.Dialer
 	// Others opens connections to the client ports of the other servers; nil means client.DefaultDialer.
 	Others client.Dialer
-	// Commands is the path of ZooKeeper's admin commands, which return the sessions.
-	Commands string
+	// Sessions has the sessions, which the page filters by what a browser may see.
+	Sessions top.Sessions
 	Write    bool // allow changes of nodes
 	// FrameBytesMax is the longest request that this server accepts; 0 means the default.
 	FrameBytesMax int
@@ -65,11 +67,13 @@ func New(o Options) *Page {
 	}
 	p.mux.Handle("GET /", http.FileServerFS(static))
 	p.mux.HandleFunc("GET /api/settings", func(w http.ResponseWriter, _ *http.Request) {
-		respond(w, map[string]any{"commands": o.Commands, "write": o.Write})
+		respond(w, map[string]any{"write": o.Write})
 	})
 	p.mux.HandleFunc("GET /api/cluster", p.cluster)
 	p.mux.HandleFunc("GET /api/top", p.topReport)
 	p.mux.HandleFunc("GET /api/owner", p.owner)
+	p.mux.HandleFunc("GET /api/sessions", p.asVisitor(p.listSessions))
+	p.mux.HandleFunc("GET /api/session", p.asVisitor(p.readSession))
 	p.mux.HandleFunc("GET /api/node", p.asUser(readNode))
 	p.mux.HandleFunc("GET /api/children", p.asUser(listChildren))
 	p.mux.HandleFunc("GET /api/stat", p.asUser(readStat))
@@ -99,6 +103,9 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-cache")
+	if strings.HasPrefix(r.URL.Path, "/api/") {
+		h.Set("Cache-Control", "no-store") // the answer may be protected, and must not outlast the login on a disk
+	}
 	p.mux.ServeHTTP(w, r)
 }
 
@@ -131,6 +138,9 @@ func (p *Page) handler(do action, tooSlow error) http.HandlerFunc {
 			}
 			return err
 		})
+		if r.Method != http.MethodGet && isOutage(err) { // after a write was sent, the error is errUnknownOutcome
+			err = errNotSent
+		}
 		if err != nil {
 			refuse(w, err)
 			return

@@ -1,11 +1,11 @@
 package page
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"path"
 	"slices"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -15,95 +15,103 @@ import (
 // queueMax is the largest number of children among which the page looks for the holders of a lock.
 const queueMax = 10_000
 
-// describedMax limits the participants that are described one by one. A lock can have any number
-// of readers.
+// describedMax limits the holders that a lock describes. It can have any number of readers.
 const describedMax = 10
 
-// lock describes the holders and the queue of a lock, an election or a semaphore.
+// lock sums up a lock, an election or a semaphore.
 type lock struct {
 	Holders []child `json:"holders"` // the first ones, at most describedMax
-	// Waiters are the first ones of those that wait in another folder, as a semaphore's do.
-	Waiters []child `json:"waiters"`
 	Holding int     `json:"holding"`
 	Waiting int     `json:"waiting"`
+	Others  int     `json:"others"` // the children that do not belong to a participant
 }
 
-// describeLock finds the holders of the lock at dir, and sets the position of each listed child in the lock's queue. It
-// returns nil if none of the listed children is a participant of a known library, because the members of a service are
-// ephemeral and sequential too.
-func describeLock(ctx context.Context, c *client.Client, dir string, listed []child) (*lock, error) {
-	if !slices.ContainsFunc(listed, func(entry child) bool { return mayParticipate(entry) && recipes.HasKnownName(entry.Name) }) {
-		return nil, nil
-	}
+// looksLikeParticipant reports whether a child has the name of a known library's participant, and may be ephemeral. The
+// name matters, because the members of a service are ephemeral and sequential too.
+func looksLikeParticipant(c child) bool {
+	return (c.Stat == nil || c.Stat.Owner != "") && recipes.HasKnownName(c.Name)
+}
+
+// showAsLock replaces a listing by a page of the lock at dir: one row for each participant in the order of the queue,
+// and then the other children. It leaves the listing as it is if dir turns out to be no lock.
+func (list *listing) showAsLock(ctx context.Context, c *client.Client, dir, prefix string, skip int) error {
 	holders, waiters, err := recipes.Participants(ctx, c, dir)
+	znodes := slices.Concat(holders, waiters)
+	if err != nil || !slices.ContainsFunc(znodes, func(znode string) bool { return recipes.HasKnownName(path.Base(znode)) }) {
+		return err
+	}
+	queue, others, err := rowsOfLock(ctx, c, dir, znodes)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	places := map[string]int{}
-	for i, znode := range slices.Concat(holders, waiters) {
-		places[znode] = i + 1
-	}
-	for i := range listed {
-		if mayParticipate(listed[i]) {
-			listed[i].Place = places[path.Join(dir, listed[i].Name)]
+	list.Lock = &lock{Holding: len(holders), Waiting: len(waiters), Others: len(others)}
+	list.Lock.Holders = append([]child{}, queue[:min(len(holders), describedMax)]...)
+	rows := append(queue, others...)
+	if prefix != "" { // the filter also applies to the names that the page shows
+		if err := nameParticipants(ctx, c, rows); err != nil {
+			return err
 		}
+		rows = slices.DeleteFunc(rows, func(row child) bool {
+			return !strings.HasPrefix(row.Name, prefix) && !strings.HasPrefix(row.Participant, prefix)
+		})
 	}
-	if !slices.ContainsFunc(listed, func(entry child) bool { return entry.Place > 0 }) {
-		return nil, nil
-	}
-	l := &lock{Holding: len(holders), Waiting: len(waiters)}
-	if l.Holders, err = describeFirst(ctx, c, holders, places); err != nil {
-		return nil, err
-	}
-	elsewhere := slices.DeleteFunc(waiters, func(znode string) bool { return path.Dir(znode) == dir })
-	if l.Waiters, err = describeFirst(ctx, c, elsewhere, places); err != nil {
-		return nil, err
-	}
-	return l, nameParticipants(ctx, c, dir, listed, l.Holders, l.Waiters)
+	rows = rows[max(min(skip, len(rows)), 0):]
+	list.Children, list.More = rows[:min(len(rows), pageLength)], len(rows) > pageLength
+	return errors.Join(nameParticipants(ctx, c, list.Children), nameParticipants(ctx, c, list.Lock.Holders))
 }
 
-// mayParticipate reports whether a child may be ephemeral. A persistent one has at most a participant's name.
-func mayParticipate(c child) bool { return c.Stat == nil || c.Stat.Owner != "" }
-
-func describeFirst(ctx context.Context, c *client.Client, znodes []string, places map[string]int) ([]child, error) {
-	first := []child{}
-	for _, znode := range znodes[:min(len(znodes), describedMax)] {
-		entry := child{Name: path.Base(znode), Path: znode, Place: places[znode]}
-		s, found, err := c.Exists(ctx, znode)
-		if err != nil && !errors.Is(err, client.ErrNoAuth) {
-			return nil, err
-		}
-		if found {
-			entry.Stat = new(describe(&s))
-		}
-		first = append(first, entry)
+// rowsOfLock returns the rows of a lock's participants, which may be in several folders, and of the other children of
+// dir. It leaves out the further znodes with which a participant also excludes the clients of other libraries.
+func rowsOfLock(ctx context.Context, c *client.Client, dir string, znodes []string) (queue, others []child, _ error) {
+	places, folders := map[string]int{}, map[string]bool{dir: true}
+	for i, znode := range znodes {
+		queue = append(queue, child{Name: path.Base(znode), Path: znode, Place: i + 1})
+		places[znode], folders[path.Dir(znode)] = i, true
 	}
-	return first, nil
+	for folder := range folders {
+		for page, err := range c.Pages(ctx, folder, client.PageOptions{Stats: true}) {
+			if err != nil && !isOutOfReach(err) {
+				return nil, nil, err
+			}
+			for _, listed := range page.Children {
+				entry := childOf(listed)
+				if i, takesPart := places[path.Join(folder, entry.Name)]; takesPart {
+					queue[i].Stat = entry.Stat
+				} else if folder == dir && !looksLikeParticipant(entry) {
+					others = append(others, entry)
+				}
+			}
+		}
+	}
+	return queue, others, nil
 }
 
 // participantBytesMax is the longest data of a contender that the page treats as a participant's name.
 const participantBytesMax = 100
 
-// nameParticipants reads the names of the contenders in the lists, with one request.
-func nameParticipants(ctx context.Context, c *client.Client, dir string, lists ...[]child) error {
-	var reads client.Reads
-	var contenders []*child
-	for _, list := range lists {
-		for i := range list {
-			if entry := &list[i]; entry.Place > 0 && entry.Stat != nil && entry.Stat.Length <= participantBytesMax {
-				reads.Get(cmp.Or(entry.Path, path.Join(dir, entry.Name)))
+// nameParticipants reads the names that the participants among some rows have stored.
+func nameParticipants(ctx context.Context, c *client.Client, rows []child) error {
+	for batch := range slices.Chunk(rows, pageLength) {
+		var reads client.Reads
+		var contenders []*child
+		for i := range batch {
+			if entry := &batch[i]; entry.Place > 0 && entry.Participant == "" && entry.Stat != nil && entry.Stat.Length <= participantBytesMax {
+				reads.Get(entry.Path)
 				contenders = append(contenders, entry)
 			}
 		}
-	}
-	if len(contenders) == 0 {
-		return nil
-	}
-	results, err := c.MultiRead(ctx, &reads)
-	for i, result := range results { // a failed read has no data
-		if utf8.Valid(result.Data) {
-			contenders[i].Participant = string(result.Data)
+		if len(contenders) == 0 {
+			continue
+		}
+		results, err := c.MultiRead(ctx, &reads)
+		if err != nil {
+			return err
+		}
+		for i, result := range results { // a failed read has no data
+			if utf8.Valid(result.Data) {
+				contenders[i].Participant = string(result.Data)
+			}
 		}
 	}
-	return err
+	return nil
 }

@@ -16,6 +16,8 @@ import (
 // errRequest is wrapped by the errors for malformed requests, which the page's own script never sends.
 var errRequest = errors.New("bad request")
 
+var errDeleted = errors.New("nothing was saved, because the znode has been deleted")
+
 // dataMax is the maximum data of a node with a server's default settings.
 const dataMax = 1 << 20
 
@@ -93,6 +95,9 @@ func seenVersion(ctx context.Context, c *client.Client, r *http.Request) (int32,
 	_, now, err := c.GetACL(ctx, r.FormValue("path")) // unlike Exists, this also works with only ADMIN
 	if err == nil && describe(&now).Czxid != r.FormValue("czxid") {
 		return 0, client.ErrNodeReplaced
+	}
+	if errors.Is(err, client.ErrNoNode) {
+		return 0, errDeleted
 	}
 	return seen, err
 }

@@ -44,7 +44,20 @@ func (p *Page) askTop(w http.ResponseWriter, r *http.Request, q top.Request) *to
 	return a
 }
 
+// sendTop uses the browser's token. If that has expired, the browser's login may still do.
 func (p *Page) sendTop(r *http.Request, q top.Request) (*top.Answer, error) {
+	token := r.Header.Get(tokenHeader)
+	a, err := p.sendTopWith(r, q, token)
+	if token != "" && errors.Is(err, top.ErrNotOperator) {
+		q.Quiet = true
+		if a, withoutToken := p.sendTopWith(r, q, ""); !errors.Is(withoutToken, top.ErrNotOperator) {
+			return a, withoutToken
+		}
+	}
+	return a, err
+}
+
+func (p *Page) sendTopWith(r *http.Request, q top.Request, token string) (*top.Answer, error) {
 	b, err := p.opt.Admit(r)
 	if err != nil {
 		return nil, err
@@ -53,7 +66,7 @@ func (p *Page) sendTop(r *http.Request, q top.Request) (*top.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.Token = r.Header.Get(tokenHeader)
+	q.Token = token
 	// Only a digest login is passed on, because a SASL login needs a session, and this request has none.
 	if scheme == "digest" && q.Token == "" {
 		q.Login = &top.Login{Scheme: scheme, Credentials: login}

@@ -206,7 +206,7 @@ func TestWhatATimeoutMeans(t *testing.T) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}, "for a large subtree, use 'zabkeeper export'"},
-		{"a read in an outage", true, readNode, "does not serve clients"},
+		{"a write that only gets as far as a read", true, readNode, "nothing was saved"},
 		{"a create", true, writeNode, "outcome is unknown"},
 		{"a deletion", true, deleteNode, "outcome is unknown"},
 		{"an ACL", true, writeACL, "outcome is unknown"},

@@ -22,11 +22,14 @@ func TestSessionsWithAccessRules(t *testing.T) {
 		}
 	})
 	c := processes.Connect(t, client.Options{Servers: page.cluster.Addresses()[:1]})
-	page.create(c, "/worker", "", client.CreateOptions{Mode: client.ModeEphemeral})
+	require.NoError(t, c.AddAuth(t.Context(), "digest", []byte("super:test")))
+	for _, path := range []string{"/open", "/closed/worker"} {
+		page.create(c, path, "", client.CreateOptions{Mode: client.ModeEphemeral, Parents: true})
+	}
 
 	page.open("#/sessions")
 	page.awaitText("Sessions at this server")
-	page.awaitText("You may not see their ephemeral znodes")
+	page.awaitText("/open")
 	if strings.Contains(page.text(), "/worker") {
 		t.Errorf("a stranger sees a path: %s", page.text())
 	}

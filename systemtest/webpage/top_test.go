@@ -56,7 +56,7 @@ func topAndOwners(page *visit, session *client.Client) {
 	}
 
 	page.tabTo("/workers")
-	page.run(`void (window.before = document.activeElement)`)
+	page.run(`void (window.before = document.querySelector('.top').appendChild(document.createElement('p')))`)
 	processes.Eventually(page, "the tables are renewed", func() bool { return page.run(`window.before.isConnected`) == false })
 	page.awaitFocus("/workers")
 	page.key("Enter")

@@ -73,9 +73,9 @@ func lockHolder(page *visit, session *client.Client) {
 		page.create(session, "/locks/backup/"+id+"__lock__", fmt.Sprintf("web%d:3377", i+2), client.CreateOptions{Mode: client.ModeEphemeralSequential})
 	}
 	page.open("#/tree/locks/backup")
-	page.awaitText(fmt.Sprintf("Lock held by web1:4120, session %#x; 2 waiting", holder.SessionID()))
+	page.awaitText(fmt.Sprintf("held by web1:4120, session %#x; 2 waiting", holder.SessionID()))
 	marks := page.run(`[...document.querySelectorAll('.children .mono + *')].map(e => e.innerText).join()`)
-	if marks != "holder,waits (1),waits (2),ephemeral" { // the last one is the holder's znode for Curator
+	if marks != "holder,waits (1),waits (2)" {
 		page.Errorf("the queue is %q", marks)
 	}
 	page.screenshot("lock", 1280, 560, "light")
@@ -85,9 +85,9 @@ func lockHolder(page *visit, session *client.Client) {
 	page.awaitText("__lock__0000000000")
 	page.screenshot("session", 1280, 300, "light")
 	page.click("/locks/backup/")
-	page.awaitText("Lock held by")
+	page.awaitText("held by")
 	require.NoError(page, held.Release(page.Context()))
-	page.awaitText(fmt.Sprintf("Lock held by web2:3377, session %#x; 1 waiting", session.SessionID()))
+	page.awaitText(fmt.Sprintf("held by web2:3377, session %#x; 1 waiting", session.SessionID()))
 }
 
 func searchNames(page *visit, c *client.Client) {
@@ -96,8 +96,8 @@ func searchNames(page *visit, c *client.Client) {
 	page.open("#/tree/")
 	page.awaitText("deep")
 	for _, name := range []string{"deep", "down"} {
-		page.tabTo("Children of " + name)
-		page.key("Enter")
+		page.act(fmt.Sprintf(`[...document.querySelectorAll('.children a')].find(a => a.innerText.startsWith(%q))`, name), "e.focus()")
+		page.key(" ")
 	}
 	page.awaitText("old-Needle")
 	page.screenshot("branches", 1280, 560, "light")
@@ -157,7 +157,10 @@ func typedTextStays(page *visit, session *client.Client) {
 	page.click("Save")
 	processes.Eventually(page, "the page shows an error", func() bool { return page.run(`document.getElementById('trouble').hidden`) == false })
 	page.click("Log out")
-	page.wantTyped("main textarea", "more work")
+	page.click("Discard and log out")
+	page.awaitText("much work")
+	page.click("Edit data")
+	page.fill("main textarea", "more work")
 	page.logIn("super", "test")
 	page.wantTyped("main textarea", "more work")
 	page.click("Save")

@@ -203,7 +203,7 @@ func sameRules(page *visit, ann *client.Client) {
 	for _, path := range []string{"/pool-__lock__", "/pool"} {
 		page.open("#/tree" + path)
 		page.await(fmt.Sprintf(`document.querySelector('.crumbs').textContent === %q`, path))
-		page.awaitText("Lock held by 2 clients; 1 waiting")
+		page.awaitText("held by 2 clients; 1 waiting")
 		page.awaitText("late\nwaits (1)")
 	}
 	page.screenshot("semaphore", 1280, 560, "light")
@@ -230,7 +230,7 @@ func draftsStay(page *visit, ann *client.Client) {
 	page.awaitText("theirs")
 	page.wantTyped("main textarea", "mine")
 	page.screenshot("conflict", 1280, 480, "light")
-	page.click("Save")
+	page.click("Overwrite")
 	page.awaitText("2 of the data")
 	page.wantData(ann, "/notes", "mine")
 

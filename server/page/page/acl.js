@@ -1,7 +1,8 @@
 // The ACL of a node: shown in words, and edited as a list with a box for each permission.
 import { asks, el, spelled, stored, trouble, unspelled } from './elements.js'
 import { closeForm, openForm } from './memory.js'
-import { poll } from './server.js'
+import { noticeArea, showNotice } from './notices.js'
+import { poll, user } from './server.js'
 import { write } from './writing.js'
 
 export const openACL = ['world:anyone:cdrwa']
@@ -49,36 +50,56 @@ export function aclEditor(acl) {
   return { element: el('div', { className: 'cards' }, rows, el('div', {}, add)), show, entries: () => [...rows.children].map(entryOf) }
 }
 
-// showEditor saves only over the version that the user has seen, whose stat is 'seen'.
+// isStoredAs reports whether an ACL is what the servers make of some entries. They put the user's login in the place of the scheme auth.
+function isStoredAs(entries, acl) {
+  const isLogin = ({ scheme, id }) => scheme === 'sasl' ? id === user() : scheme === 'digest' && id.startsWith(user() + ':')
+  const becomes = (entry, kept) => entry === kept || entry === `auth::${parse(kept).letters}` && isLogin(parse(kept))
+  return entries.every(entry => acl.some(kept => becomes(entry, kept))) && acl.every(kept => entries.some(entry => becomes(entry, kept)))
+}
+
+// showEditor saves over the version that the user began with, whose stat is 'seen'. Only Overwrite replaces a later one.
 function showEditor(card, path, before, seen) {
   const acl = aclEditor(before)
   const cancel = el('button', { type: 'button' }, 'Cancel')
-  const conflict = el('div', { className: 'cards', hidden: true })
+  const conflict = noticeArea()
   const form = el('form', { className: 'edit cards' },
-    el('div', { className: 'bar' }, el('h2', {}, 'ACL of ', stored(path)), cancel, el('button', { className: 'main' }, 'Save')), acl.element, conflict,
+    el('div', { className: 'bar' }, el('h2', {}, 'ACL of ', stored(path)), cancel, el('button', { className: 'main' }, 'Save')), conflict, acl.element,
     el('p', { className: 'soft' }, 'An ACL applies to this znode only. Create and delete are about its children, and admin is about the ACL itself.'))
   const isChanged = () => acl.entries().join('\n') !== before.join('\n')
   const close = () => closeForm(path, form)
+  let wasUnconfirmed = false // an earlier attempt may have taken effect
+  function save(over) {
+    const after = acl.entries()
+    if (!after.length) return trouble('An ACL needs at least one entry.')
+    const parameters = { path, version: over.stat.acl_version, czxid: over.stat.czxid }
+    confirmACL({ question: 'Change this ACL?', answer: 'Change the ACL', path, before: over.acl, after, warning: lockoutWarning(over.acl, after) },
+      () => write(form, { what: 'acl', parameters, body: JSON.stringify(after), done: close, explain }))
+  }
   async function explain(error) {
-    if (/permission denied$/.test(error.message)) return 'Permission denied. Log in as a user who has the permission admin on this znode.'
-    const now = error.status === 409 && await poll('acl', { path }).catch(() => null)
+    wasUnconfirmed ||= error.isUnconfirmed
+    const now = [403, 409].includes(error.status) && await poll('acl', { path }).catch(() => null)
+    if (now && isStoredAs(acl.entries(), now.acl)) {
+      close()
+      return ''
+    }
+    if (/permission denied$/.test(error.message)) {
+      return `Permission denied${wasUnconfirmed ? ', perhaps because your earlier attempt has taken effect' : ''}. Log in as a user who has the permission admin on this znode.`
+    }
     if (!now || now.stat.acl_version === seen.acl_version && now.stat.czxid === seen.czxid) return withACLAdvice(error.message)
-    before = now.acl
-    seen = now.stat
-    conflict.hidden = false
-    conflict.replaceChildren(el('p', { className: 'caution', role: 'alert' }, 'Another client has changed this ACL since you read it. ',
-      'Its version is below. Save replaces it with yours, and Cancel keeps it.'), describeACL(before))
-    return form.isConnected ? '' : 'not saved, because another client has changed this ACL; your entries are still there'
+    const cause = `${wasUnconfirmed ? 'Your earlier attempt or another' : 'Another'} client has changed this ACL since you read it.`
+    showNotice(conflict, {
+      text: `Not saved. ${cause} That version is below. Overwrite replaces it with yours, and Cancel keeps it.`,
+      answer: 'Overwrite',
+      agreed: () => save(now),
+      details: describeACL(now.acl),
+    })
+    return form.isConnected ? '' : `not saved; your entries are still there. ${cause}`
   }
   cancel.addEventListener('click', close)
   form.addEventListener('submit', event => {
     event.preventDefault()
-    const after = acl.entries()
-    if (!after.length) return trouble('An ACL needs at least one entry.')
-    if (!isChanged()) return close()
-    const parameters = { path, version: seen.acl_version, czxid: seen.czxid }
-    confirmACL({ question: 'Change this ACL?', answer: 'Change the ACL', path, before, after, warning: lockoutWarning(before, after) },
-      () => write(form, { what: 'acl', parameters, body: JSON.stringify(after), done: close, explain }))
+    if (isChanged()) save({ acl: before, stat: seen })
+    else close()
   })
   openForm(card, path, form, isChanged)
   form.querySelector('select')?.focus()

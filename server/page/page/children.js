@@ -1,22 +1,26 @@
 // The list of a znode's children, with the holders of a lock, and the search below it.
 import { el, renew, stored } from './elements.js'
 import { stale } from './loading.js'
-import { remembered } from './memory.js'
-import { number, plural } from './numbers.js'
+import { remembered, untilLogout } from './memory.js'
+import { number, plural, time } from './numbers.js'
 import { join, parent } from './paths.js'
-import { api, changes, link, poll } from './server.js'
+import { api, changes, link, passwordHint, poll } from './server.js'
 
 // unfolded has the paths whose children are shown below them, the oldest first. It outlasts a change of the view.
-const unfolded = new Set()
+const unfolded = untilLogout(new Set())
 const unfoldedMax = 30 // each costs a request at every update
 
-// The state of a list outlasts the view, too. While it is a search, its last result is kept, which is too costly to repeat.
-const stateOf = remembered(() => ({ text: '', pages: 1, isSearch: false, result: null, top: 0 }))
+// The state of a list outlasts the view, too.
+const stateOf = remembered(() => ({ text: '', pages: 1, isSearch: false, top: 0 }))
+
+const hides = ({ text, isSearch }, name) => isSearch ? !name.toLowerCase().includes(text.toLowerCase()) : !name.startsWith(text)
 
 // showChildren returns a function that fills a card with the children of path, and brings them up to date.
 // A node may have a million children: they come in pages, and by the beginning of their names.
 export function showChildren(card, path, shown, left) {
   const state = stateOf(path)
+  const shownName = shown.slice(shown.lastIndexOf('/') + 1)
+  if (path !== shown && hides(state, shownName)) Object.assign(state, { text: '', isSearch: false, top: 0 })
   const title = el('h2', {}, 'In ' + path)
   const find = el('input', { value: state.text, placeholder: 'Name', ariaLabel: 'Names that begin with', required: true, spellcheck: false })
   const form = el('form', { className: 'path' }, find, el('button', { title: `Search all levels below ${path}` }, 'Search'))
@@ -27,9 +31,11 @@ export function showChildren(card, path, shown, left) {
   const pagesOf = pageReader(path)
   const branchReaders = new Map()
   let latest = 0 // only the answer to the latest request is shown
+  let search = null // too costly to repeat at every update, so its result says how old it is
 
   function show(sentence, items, hasMore) {
     const focused = rows.contains(document.activeElement) && document.activeElement.href
+    chooseTabStop(items, rows.querySelector('a[tabindex="0"]')?.href)
     renew(note, sentence.filter(Boolean).map(part => typeof part === 'string' ? el('span', {}, part) : part))
     note.hidden = !note.firstChild
     renew(rows, items)
@@ -44,36 +50,36 @@ export function showChildren(card, path, shown, left) {
       await (state.isSearch ? loadMatches : loadChildren)(++latest)
     } catch (e) {
       if (e.status !== 403 && (e.status !== 404 || path === shown)) throw e
-      show([e.status === 403 ? 'You may not list these znodes.' : 'This parent does not exist.'], [], false)
+      show([e.status === 403 ? 'You may not list these znodes.' + passwordHint() : 'This parent does not exist.'], [], false)
     }
   }
   async function loadChildren(mine) {
     const prefix = state.text
     const list = await pagesOf(prefix, state.pages)
     list.children.unshift(...await shownIfUnlisted(list, prefix))
-    const items = await rowsOf(path, list, prefix)
+    const items = await rowsOf(path, list)
     if (mine !== latest) return
-    if (path === shown) title.textContent = plural(list.count, 'child', 'children')
+    if (path === shown) title.textContent = describeCount(list)
     if (!items.length && prefix) items.push(el('li', { className: 'soft' }, 'No child begins with this. Search looks further.'))
     show(describeLock(list.lock), items, list.more)
   }
   // The znode that the view shows may belong to a later page.
   async function shownIfUnlisted(list, prefix) {
-    const name = shown.slice(shown.lastIndexOf('/') + 1)
-    const isShown = child => child.name === name
-    if (path === shown || !list.more || !name.startsWith(prefix) || list.children.some(isShown)) return []
-    return (await poll('children', { path, prefix: name })).children.filter(isShown)
+    const isShown = child => child.name === shownName
+    if (path === shown || !list.more || !shownName.startsWith(prefix) || list.children.some(isShown)) return []
+    return (await poll('children', { path, prefix: shownName })).children.filter(isShown)
   }
   async function loadMatches(mine) {
-    if (state.result?.changes !== changes) state.result = { changes, found: api('GET', 'search', { path, name: state.text }) }
-    const { result } = state
-    const found = await result.found.catch(e => {
-      if (state.result === result) state.result = null
+    if (search?.changes !== changes) search = { changes, at: Date.now(), found: api('GET', 'search', { path, name: state.text }) }
+    const own = search
+    const found = await own.found.catch(e => {
+      if (search === own) search = null
       throw e
     })
-    if (mine === latest) show([describeSearch(found)], found.matches.map(match => row(path, match, shown)), false)
+    const age = el('span', { className: 'soft' }, ` As of ${time(own.at)}. Press Search again to update this.`)
+    if (mine === latest) show([describeSearch(found), age], found.matches.map(match => row(path, match, shown)), false)
   }
-  const rowsOf = (dir, list, prefix) => Promise.all(inOrder(list, prefix).map(async child => {
+  const rowsOf = (dir, list) => Promise.all(list.children.map(async child => {
     const item = row(dir, child, shown, list.lock)
     const to = join(dir, child.name)
     if (child.stat?.children) item.prepend(toggle(to, child.name))
@@ -85,8 +91,8 @@ export function showChildren(card, path, shown, left) {
     if (!branchReaders.has(dir)) branchReaders.set(dir, pageReader(dir))
     try {
       const list = await branchReaders.get(dir)('', 1)
-      const all = list.more ? el('li', {}, el('a', { href: link(dir) }, `All ${number(list.count)} children`)) : null
-      return el('ul', {}, ...await rowsOf(dir, list, ''), all)
+      const all = list.more ? el('li', {}, el('a', { href: link(dir) }, `All ${describeCount(list)}`)) : null
+      return el('ul', {}, ...await rowsOf(dir, list), all)
     } catch (e) {
       return el('ul', {}, el('li', { className: 'soft' }, e.message))
     }
@@ -103,21 +109,33 @@ export function showChildren(card, path, shown, left) {
     if (!dir) return
     if (!unfolded.delete(dir)) unfolded.add(dir)
     if (unfolded.size > unfoldedMax) unfolded.delete(unfolded.values().next().value)
-    load().then(() => [...rows.querySelectorAll('.toggle')].find(button => button.value === dir)?.focus({ preventScroll: true }), failed)
+    const isOnButton = document.activeElement.matches('.toggle')
+    load().then(() => isOnButton && [...rows.querySelectorAll('.toggle')].find(button => button.value === dir)?.focus({ preventScroll: true }), failed)
   })
+  rows.addEventListener('focusin', event => chooseTabStop([rows], event.target.closest('li').querySelector('a')?.href))
   find.addEventListener('input', () => {
     Object.assign(state, { text: find.value, pages: 1, isSearch: false })
     load().catch(failed)
   })
   form.addEventListener('submit', event => {
     event.preventDefault()
-    Object.assign(state, { text: find.value, isSearch: true, result: null })
+    Object.assign(state, { text: find.value, isSearch: true })
+    search = null
     load().catch(failed)
   })
   left.addEventListener('abort', () => {
     if (rows.isConnected) state.top = card.scrollTop
   })
   return load
+}
+
+// chooseTabStop lets Tab stop at only one row, so that it gets past a long list. The arrows reach the others.
+function chooseTabStop(items, href) {
+  const links = items.flatMap(item => [...item.querySelectorAll('a')])
+  const stop = links.find(a => a.href === href) ?? links.find(a => a.ariaCurrent) ?? links[0]
+  for (const a of links) {
+    for (const control of [a, a.previousSibling].filter(Boolean)) control.tabIndex = a === stop ? 0 : -1
+  }
 }
 
 // pageReader returns a function that reads the first pages of a list. It remembers the kinds of the children, which are costly to ask
@@ -129,7 +147,7 @@ function pageReader(path) {
   return async (prefix, pages) => {
     const list = { children: [], more: true }
     for (let i = 0; i < pages && list.more; i++) {
-      const query = { path, prefix, after: list.children.at(-1)?.name ?? '' }
+      const query = { path, prefix, after: list.children.at(-1)?.name ?? '', skip: list.children.length }
       let page = await poll('children', query)
       if (page.children.some(isNew)) page = await poll('children', { ...query, kinds: '' })
       list.children.push(...page.children.map(child => ({ ...kinds.get(key(child)), ...child })))
@@ -140,19 +158,17 @@ function pageReader(path) {
   }
 }
 
-// inOrder puts the queue of a lock first, in its order. Its first participants are listed even if they belong to a later page or another folder.
-function inOrder({ children, lock }, prefix) {
-  const unlisted = [...lock?.holders ?? [], ...lock?.waiters ?? []]
-    .filter(first => first.name.startsWith(prefix) && !children.some(child => child.place === first.place))
-  const place = child => child.place ?? Number.MAX_SAFE_INTEGER
-  return [...unlisted, ...children].sort((a, b) => place(a) - place(b))
+function describeCount({ count, lock }) {
+  if (!lock) return plural(count, 'child', 'children')
+  return plural(lock.holding + lock.waiting, 'participant') + (lock.others ? `, ${plural(lock.others, 'other child', 'other children')}` : '')
 }
 
+// Most libraries give an election's znodes the same names as a lock's.
 function describeLock(lock) {
   if (!lock?.holding) return []
   const session = lock.holding === 1 && lock.holders[0].stat?.owner
   const holder = lock.holding === 1 && lock.holders[0].participant
-  return ['Lock held by ', holder && stored(holder), holder && ', ', session ? el('a', { href: '#/sessions/' + session }, `session ${session}`) : plural(lock.holding, 'client'),
+  return ['Lock or election, held by ', holder && stored(holder), holder && ', ', session ? el('a', { href: '#/sessions/' + session }, `session ${session}`) : plural(lock.holding, 'client'),
     lock.waiting ? `; ${number(lock.waiting)} waiting` : '']
 }
 

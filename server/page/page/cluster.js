@@ -7,9 +7,9 @@ import { duration, number } from './numbers.js'
 
 export function showCluster(view, _, left) {
   view.replaceChildren(el('p', { className: 'soft' }, 'Asking the servers…'))
-  follow(({ verdict, servers }) => {
+  follow(({ verdict, servers, unreached_leader: unreached }) => {
     const leader = servers?.filter(s => s.role === 'leader' || s.role === 'standalone').sort((a, b) => b.epoch - a.epoch)[0]
-    const parts = [banner(verdict, servers ? leadership(servers, leader) : verdict.note)]
+    const parts = [banner(verdict, servers ? leadership(servers, leader, unreached) : verdict.note)]
     if (servers) parts.push(tiles(servers, leader, verdict), serverCard(servers, leader, verdict))
     renew(view, parts)
     restorePosition()
@@ -23,7 +23,8 @@ function banner(verdict, note) {
   return el('section', { className: 'verdict ' + verdict.level }, head, ...[...byCode.values()].map(finding))
 }
 
-function leadership(servers, leader) {
+function leadership(servers, leader, unreached) {
+  if (unreached) return `Server ${unreached} leads, but cannot be reached from here.`
   if (!leader) return `Servers that answer: ${servers.filter(s => s.connections !== undefined).length} of ${servers.length}. None of them leads.`
   if (servers.length === 1) return 'One server, on its own.'
   return `Server ${leader.number} leads. ${describeMargin(leader.margin)}`

@@ -1,9 +1,10 @@
 // Creating a znode.
 import { aclEditor, confirmACL, lockoutWarning, openACL, withACLAdvice } from './acl.js'
+import { asText, fromBase64 } from './data.js'
 import { el, stored } from './elements.js'
 import { draftOf, dropDraft, keepDraft } from './memory.js'
 import { join } from './paths.js'
-import { api, link } from './server.js'
+import { api, link, passwordHint, poll } from './server.js'
 import { write } from './writing.js'
 
 const dialog = document.getElementById('create')
@@ -37,26 +38,33 @@ function creationForm(path) {
   function fail(text) {
     error.replaceChildren(el('span', {}, text))
     error.hidden = false
+    error.scrollIntoView({ block: 'nearest' })
   }
   function close() {
     dropDraft(draftKey(path), form)
     if (form.isConnected) dialog.close()
   }
+  const unconfirmed = new Set() // the attempts that may have taken effect
   function send(entries) {
     const made = join(path, form.name.value)
-    write(form, {
-      what: 'node',
-      parameters: { path: made, create: '', acl: entries },
-      body: form.data.value,
-      done() {
-        if (form.checkVisibility()) location.hash = link(made)
-        close()
-      },
-      explain(e) {
-        fail(withACLAdvice(e.message))
-        return form.checkVisibility() ? '' : e.message
-      },
-    })
+    const data = form.data.value
+    const attempt = JSON.stringify([made, data, entries])
+    function done() {
+      if (form.checkVisibility()) location.hash = link(made)
+      close()
+    }
+    async function explain(e) {
+      if (e.isUnconfirmed) unconfirmed.add(attempt)
+      let text = withACLAdvice(e.message)
+      if (e.status === 409 && unconfirmed.has(attempt)) {
+        const now = await poll('node', { path: made }).catch(() => null)
+        if (now && asText(fromBase64(now.data)) === data) return done()
+        text += '. Your earlier attempt may have created it.'
+      }
+      fail(e.status === 403 ? `${text}.${passwordHint()}` : text)
+      return form.checkVisibility() ? '' : e.message
+    }
+    write(form, { what: 'node', parameters: { path: made, create: '', acl: entries }, body: data, done, explain })
   }
   // The default depends on the login, so ask for it each time.
   form.addEventListener('shown', async () => {

@@ -1,6 +1,8 @@
 // The forms in which the data of a node is shown. None of them changes a value.
 import { el, stored } from './elements.js'
-import { jsonTokens } from './server.js'
+
+// jsonTokens matches the strings, other values and punctuation of JSON, as they are written.
+const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[^\s"{}[\],:]+|[{}[\],:]/g
 
 export const fromBase64 = data => Uint8Array.from(atob(data ?? ''), c => c.charCodeAt(0))
 
@@ -64,10 +66,11 @@ export function coloured(text) {
 }
 
 export function dump(bytes) {
+  const width = matchMedia('(max-width: 66rem)').matches ? 8 : 16
   const lines = []
-  for (let i = 0; i < bytes.length; i += 16) {
-    const part = [...bytes.subarray(i, i + 16)]
-    lines.push(i.toString(16).padStart(6, '0') + '  ' + part.map(b => b.toString(16).padStart(2, '0')).join(' ').padEnd(49) +
+  for (let i = 0; i < bytes.length; i += width) {
+    const part = [...bytes.subarray(i, i + width)]
+    lines.push(i.toString(16).padStart(6, '0') + '  ' + part.map(b => b.toString(16).padStart(2, '0')).join(' ').padEnd(3 * width + 1) +
       part.map(b => b >= 32 && b < 127 ? String.fromCharCode(b) : '.').join(''))
   }
   return lines.join('\n')

@@ -2,6 +2,7 @@
 import { asText, dump, fromBase64 } from './data.js'
 import { el, spelled, stored, trouble } from './elements.js'
 import { closeForm, openForm } from './memory.js'
+import { noticeArea, showNotice } from './notices.js'
 import { poll } from './server.js'
 import { write } from './writing.js'
 
@@ -17,21 +18,29 @@ export function editButton(card, path, node) {
 
 const lineEnd = text => text.includes('\r\n') ? '\r\n' : '\n' // a textarea only has \n
 
-// showEditor saves only over the version that the user has seen, whose stat is 'seen'.
+// showEditor saves over the version that the user began with, whose stat is 'seen'. Only Overwrite replaces a later one.
 function showEditor(card, path, before, seen) {
   const area = el('textarea', { value: before, rows: Math.min(24, before.split('\n').length + 3), spellcheck: false, ariaLabel: 'New data' })
   const cancel = el('button', { type: 'button' }, 'Cancel')
-  const anyway = el('button', { type: 'button' }, 'Save anyway')
-  const warning = el('p', { className: 'caution', role: 'alert', hidden: true })
-  const conflict = el('div', { className: 'cards conflict', hidden: true })
+  const warning = noticeArea()
+  const conflict = noticeArea()
   const form = el('form', { className: 'edit' },
-    el('div', { className: 'bar' }, el('h2', {}, stored(path)), cancel, el('button', { className: 'main' }, 'Save')), area, warning, conflict)
+    el('div', { className: 'bar' }, el('h2', {}, stored(path)), cancel, el('button', { className: 'main' }, 'Save')), warning, conflict, area)
+  let accepted // a text that the user wants to save, although it is not JSON
   if (spelled(area.value) !== area.value) form.append(el('p', { className: 'soft' }, 'This field hides some characters of the data, and keeps them.'))
   const typed = () => area.value.replaceAll('\n', lineEnd(before))
   const close = () => closeForm(path, form)
-  function save() {
+  function save(over) {
+    const damage = typed() !== accepted && damageToJSON(before, typed())
+    if (damage) {
+      const agreed = () => {
+        accepted = typed()
+        save(over)
+      }
+      return showNotice(warning, { text: `The data was valid JSON, but your text is not: ${damage}`, answer: 'Save anyway', agreed })
+    }
     warning.hidden = true
-    write(form, { what: 'node', parameters: { path, version: seen.version, czxid: seen.czxid }, body: typed(), done: close, explain })
+    write(form, { what: 'node', parameters: { path, version: over.version, czxid: over.czxid }, body: typed(), done: close, explain })
   }
   async function explain(error) {
     const now = error.status === 409 && await poll('node', { path }).catch(() => null)
@@ -41,15 +50,15 @@ function showEditor(card, path, before, seen) {
       close()
       return ''
     }
-    seen = now.stat
-    conflict.hidden = false
-    conflict.replaceChildren(el('p', { className: 'caution', role: 'alert' }, 'Another client has changed this znode since you read it. ',
-      'Its version is below. Save replaces it with your text, and Cancel keeps it.'),
-    el('pre', { tabIndex: 0, ariaLabel: 'The other version' }, stored(asText(bytes) ?? dump(bytes))))
+    showNotice(conflict, {
+      text: 'Not saved. Another client has changed this znode since you read it. Its version is below. Overwrite replaces it with your text, and Cancel keeps it.',
+      answer: 'Overwrite',
+      agreed: () => save(now.stat),
+      details: el('pre', { tabIndex: 0, ariaLabel: 'The other version' }, stored(asText(bytes) ?? dump(bytes))),
+    })
     return form.isConnected ? '' : 'not saved, because another client has changed this znode; your text is still there'
   }
   cancel.addEventListener('click', close)
-  anyway.addEventListener('click', save)
   area.addEventListener('input', () => { warning.hidden = true })
   form.addEventListener('keydown', event => {
     if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) form.requestSubmit()
@@ -57,10 +66,7 @@ function showEditor(card, path, before, seen) {
   })
   form.addEventListener('submit', event => {
     event.preventDefault()
-    const damage = damageToJSON(before, typed())
-    if (!damage) return save()
-    warning.replaceChildren(el('span', {}, `The data was valid JSON, but your text is not: ${damage}`), ' ', anyway)
-    warning.hidden = false
+    save(seen)
   })
   openForm(card, path, form, () => typed() !== before)
   area.focus()

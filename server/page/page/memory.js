@@ -3,9 +3,21 @@ import { reload } from './elements.js'
 
 const rememberedMax = 200
 
+// memories has the maps and sets that forgetAll empties.
+const memories = []
+
+export function untilLogout(memory) {
+  memories.push(memory)
+  return memory
+}
+
+export function forgetAll() {
+  for (const memory of memories) memory.clear()
+}
+
 // remembered returns a function that gives the object for a key, and makes it at the first call. It forgets those that were used longest ago.
 export function remembered(make) {
-  const all = new Map()
+  const all = untilLogout(new Map())
   return key => {
     const value = all.get(key) ?? make()
     all.delete(key)
@@ -38,7 +50,9 @@ export function restorePosition() {
 
 // drafts has the forms that were neither saved nor cancelled, by the path of their znode or by another key. It keeps the elements
 // themselves, and so all that was typed or chosen in them.
-const drafts = new Map()
+const drafts = untilLogout(new Map())
+
+export const changedDrafts = () => [...drafts].filter(([, draft]) => draft.isChanged()).map(([key]) => key)
 
 export const draftOf = key => drafts.get(key)?.form
 
@@ -68,5 +82,5 @@ export function fillCard(card, path, ...children) {
 }
 
 addEventListener('beforeunload', event => {
-  if ([...drafts.values()].some(draft => draft.isChanged())) event.preventDefault()
+  if (changedDrafts().length) event.preventDefault()
 })

@@ -1,11 +1,11 @@
 // The page is made of what the server answers; nothing here comes from elsewhere. Text of
 // users gets into the page as text, never as HTML.
 import { showCluster } from './cluster.js'
-import { trouble } from './elements.js'
+import { asks, el, stored, trouble } from './elements.js'
 import { watchCluster } from './health.js'
 import { stale } from './loading.js'
-import { leaveAddress } from './memory.js'
-import { api, logIn, logOut, onRejection, user } from './server.js'
+import { changedDrafts, forgetAll, leaveAddress } from './memory.js'
+import { api, logIn, logOut, onRejection, setToken, user } from './server.js'
 import { showTop } from './top.js'
 import { showTree } from './tree.js'
 import { showSessions } from './sessions.js'
@@ -38,9 +38,20 @@ const button = document.getElementById('user')
 const dialog = document.getElementById('login')
 button.addEventListener('click', () => {
   if (!user()) return dialog.showModal()
-  logOut()
-  show()
+  const drafts = changedDrafts()
+  if (!drafts.length) return logOutAndForget()
+  asks('logout', logOutAndForget).querySelector('pre').replaceChildren(...drafts.map(name => el('div', {}, stored(name))))
 })
+
+// The next person at this browser must find nothing that the user was allowed to see.
+function logOutAndForget() {
+  logOut()
+  setToken('')
+  forgetAll()
+  for (const filled of document.querySelectorAll('#view, #create, dialog pre, #permit p')) filled.replaceChildren()
+  show()
+}
+
 dialog.addEventListener('close', () => {
   const form = dialog.querySelector('form')
   if (dialog.returnValue === 'ok') {

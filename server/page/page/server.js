@@ -9,7 +9,7 @@ export function noteChange() { changes++ }
 
 export function logIn(scheme, name, password) {
   const bytes = new TextEncoder().encode(`${name}:${password}`)
-  login = { name, header: `${scheme} ${btoa(String.fromCharCode(...bytes))}` }
+  login = { name, scheme, header: `${scheme} ${btoa(String.fromCharCode(...bytes))}` }
   noteChange()
 }
 
@@ -24,6 +24,9 @@ let rejected = () => {}
 export function onRejection(listener) { rejected = listener }
 
 export function user() { return login?.name }
+
+// passwordHint follows a refusal. To the servers, a wrong digest password is only another user, so they cannot reject it.
+export const passwordHint = () => login?.scheme === 'digest' ? ` The password of ${login.name} may be wrong: a digest login accepts any password.` : ''
 
 // A token only reads, and expires. So it may outlast a reload, though not its tab.
 let token = ''
@@ -55,9 +58,10 @@ async function ask(method, url, body, timeoutMs) {
     throw Object.assign(new Error('This server does not answer'), { unreachable: true })
   }
   if (answer.ok) return text
-  let message
-  try { message = JSON.parse(text).error } catch { /* it is text */ }
-  throw Object.assign(new Error(message ?? (text || `Status ${answer.status}`)), { status: answer.status, isFromServer: typeof message === 'string' })
+  let refusal
+  try { refusal = JSON.parse(text) } catch { /* it is text */ }
+  throw Object.assign(new Error(refusal?.error ?? (text || `Status ${answer.status}`)),
+    { status: answer.status, isFromServer: typeof refusal?.error === 'string', isUnconfirmed: refusal?.unconfirmed })
 }
 
 // api calls a route of the page. A parameter that is a list is repeated.
@@ -85,19 +89,5 @@ export async function loadSettings() {
 }
 
 export const mayWrite = () => known.write
-
-// jsonTokens matches the strings, other values and punctuation of JSON, as they are written.
-export const jsonTokens = /"[^"\\]*(?:\\.[^"\\]*)*"|[^\s"{}[\],:]+|[{}[\],:]/g
-
-// command asks ZooKeeper's admin server. Sessions are numbers of 64 bits, which JavaScript
-// does not have: they become text.
-export async function command(name) {
-  const text = await ask('GET', `${known.commands}/${name}`, undefined, pollMs)
-  const answer = JSON.parse(text.replace(jsonTokens, token => /^-?\d{16,}$/.test(token) ? `"${token}"` : token))
-  if (answer.error) throw new Error(answer.error)
-  return answer
-}
-
-export const hex = id => '0x' + BigInt.asUintN(64, BigInt(id)).toString(16)
 
 export const link = path => '#/tree' + path.split('/').map(encodeURIComponent).join('/')

@@ -1,103 +1,103 @@
-// The clients that are connected to this server, and what each has in the tree. A link to one session also finds it at another server.
+// The clients of this server, and what one session has in the tree. The server leaves out what the user may not see.
 import { el, renew, stored, table } from './elements.js'
-import { keepLoading } from './loading.js'
+import { keepLoading, stale } from './loading.js'
 import { remembered } from './memory.js'
-import { time } from './numbers.js'
-import { command, hex, link } from './server.js'
-import { ownerOf } from './top.js'
+import { number, plural, time } from './numbers.js'
+import { link, poll } from './server.js'
+import { describeOwner, identities, needsAdminRights } from './top.js'
 
-const rowsMax = 500
-
-// The server lists all that it has: beyond so many that is too much for a page.
-const listMax = 20000
-
-// The lists can be long, so this view asks less often than the others.
-const refreshMs = 4000
-
-const searchOf = remembered(() => ({}))
+// A query has the text to find, and how many rows of each list to skip.
+const queryOf = remembered(() => ({ find: '', sessions: 0, ephemerals: 0, watches: 0 }))
 
 export function showSessions(view, path, left) {
-  const only = path.slice(1)
-  const search = searchOf(path)
+  const id = path.slice(1)
+  const query = queryOf(path)
   const title = el('h2', {})
-  const find = el('input', { placeholder: 'Address or session', ariaLabel: 'Address or session', value: search.text ?? only, spellcheck: false })
-  const rows = el('div', {})
-  const card = el('section', { className: 'card' }, el('div', { className: 'bar' }, title, el('div', {}, find)), rows)
-  const refused = new Set()
-  let sessions
-  let owner // asking for it involves all servers, so it is asked once
+  const find = el('input', { placeholder: 'Address or session', ariaLabel: 'Address or session', value: query.find, spellcheck: false })
+  const content = el('div', {})
+  const card = el('section', { className: 'card' }, el('div', { className: 'bar' }, title, id ? null : el('div', {}, find)), content)
+  let skipped = {} // the rows before the pages that are shown, by list
+  let latest = 0 // only the answer to the latest request is shown
 
-  // listing asks for paths by session. A server with access rules shows them only to the super user; for others, the result is null.
-  async function listing(name, field) {
-    try {
-      return refused.has(name) ? null : (await command(name))[field]
-    } catch (e) {
-      if (e.status !== 401 && e.status !== 403) throw e
-      refused.add(name)
-      return null
-    }
+  async function load() {
+    const mine = ++latest
+    const began = Date.now()
+    const answer = await (id ? poll('session', { id, ...query }).catch(ifMissing) : poll('sessions', query))
+    if (mine !== latest || left.aborted) return
+    skipped = { sessions: answer.sessions?.skipped, ephemerals: answer.ephemerals?.skipped, watches: answer.watches?.skipped }
+    const heading = id ? `Session ${answer.id ?? id}` : `Sessions at this server: ${number(answer.here)}`
+    renew(title, [el('span', {}, heading)])
+    renew(content, answer.missing ? [el('p', {}, answer.missing)] : id ? describeSession(answer) : describeSessions(answer, query.find))
+    if (!card.isConnected) view.replaceChildren(card)
+    return Math.max(2000, 5 * (Date.now() - began)) // a million watches take the server a while
   }
-  async function read() {
-    const counts = await command('monitor')
-    if (Math.max(counts.num_alive_connections, counts.global_sessions, counts.watch_count) > listMax) return { count: counts.num_alive_connections }
-    const [all, paths, watches] = await Promise.all([command('connections'),
-      listing('dump', 'session_id_to_ephemeral_paths'), listing('watches', 'session_id_to_watched_paths')])
-    return { connections: [...all.connections, ...all.secure_connections].filter(c => c.session_id != 0), paths, watches }
+  function change(values) {
+    Object.assign(query, values)
+    load().catch(e => { if (!left.aborted) stale(e.message) })
   }
-  function show() {
-    const { count, connections, paths } = sessions
-    if (connections && (!only || connections.some(c => hex(c.session_id) === only))) {
-      title.textContent = `Sessions at this server: ${connections.length.toLocaleString()}`
-      renew(rows, describeSessions(sessions, find.value))
-      if (!card.isConnected) view.replaceChildren(card)
-      return
-    }
-    const ephemerals = paths && (Object.entries(paths).find(([id]) => hex(id) === only)?.[1] ?? [])
-    card.remove()
-    renew(view, [only && sessionCard(only, owner ??= ownerOf(only), ephemerals), !connections && tooMany(count)].filter(Boolean))
-  }
-  find.addEventListener('input', () => {
-    search.text = find.value
-    show()
+  find.addEventListener('input', () => change({ find: find.value, sessions: 0 }))
+  content.addEventListener('click', ({ target }) => { // not on the buttons, which an update may replace
+    if (target.matches('.pager button')) change({ [target.name]: Math.max(skipped[target.name] + Number(target.value), 0) })
   })
   view.replaceChildren(el('p', { className: 'soft waiting' }, 'Waiting for the server…'))
-  keepLoading(async () => {
-    sessions = await read()
-    if (!left.aborted) show()
-    return refreshMs
-  }, left)
+  keepLoading(load, left)
 }
 
-const tooMany = count => el('section', { className: 'card' }, el('h2', {}, `${count.toLocaleString()} clients at this server`),
-  el('p', { className: 'soft' }, 'They are too many to be listed here. The admin commands connections, dump and watches have them.'))
+const ifMissing = e => e.status === 404 || e.status === 400 ? { missing: e.message } : Promise.reject(e)
 
-function describeSessions({ connections, paths, watches }, text) {
-  const found = connections.filter(c => c.remote_socket_address.includes(text) || hex(c.session_id).includes(text))
-  const parts = [found.length ? table(found.slice(0, rowsMax).map(c => [
-    ['Session', el('span', { className: 'mono whole' }, hex(c.session_id))],
-    ['Client', el('span', { className: 'mono whole' }, c.remote_socket_address)],
-    ['Since', time(c.established)],
-    ['Timeout', c.session_timeout / 1000 + ' s', 'number'],
-    ['Requests', Number(c.packets_received).toLocaleString(), 'number'],
-    ...paths ? [['Ephemeral znodes', nodes(paths[c.session_id])]] : [],
-    ...watches ? [['Watches', nodes(watches[c.session_id])]] : [],
-  ])) : el('p', { className: 'soft' }, 'None')]
-  if (found.length > rowsMax) parts.push(el('p', { className: 'soft' }, `and ${found.length - rowsMax} more`))
-  if (!paths) parts.push(el('p', { className: 'soft' }, 'You may not see their ephemeral znodes and watches.'))
-  return parts
+// pager leads to the other pages of a list. Its buttons are the same on every page, so that they keep the focus.
+function pager(name, { items, skipped, count, page_length: length }) {
+  if (count <= length) return el('div', {})
+  const button = (value, text) => el('button', { type: 'button', className: 'repeats', name, value, ariaLabel: `${text} ${name}` }, text)
+  return el('div', { className: 'bar pager' }, button(-length, 'Previous'), button(length, 'Next'),
+    el('span', { className: 'soft' }, `${number(skipped + 1)} to ${number(skipped + items.length)} of ${number(count)}`))
 }
 
-// sessionCard describes one session, at whichever server its client is.
-function sessionCard(session, owner, ephemerals) {
-  const facts = [['Client', owner]]
-  if (ephemerals) facts.push(['Ephemeral znodes', nodes(ephemerals, rowsMax) || 'None'])
-  return el('section', { className: 'card' }, el('h2', {}, 'Session ', stored(session)),
-    el('dl', {}, ...facts.flatMap(([name, value]) => [el('dt', {}, name), el('dd', {}, value)])))
+const sessionLink = (session, ...text) => el('a', { href: '#/sessions/' + session.id }, ...text)
+
+const ownMark = session => session.own ? el('span', { className: 'badge' }, 'this page') : null
+
+function describeSessions({ sessions, admin }, text) {
+  const rows = sessions.items.map(s => [
+    ['Session', el('div', {}, sessionLink(s, el('span', { className: 'mono whole' }, s.id)), ownMark(s))],
+    ['Client', el('div', {}, el('span', { className: 'mono whole' }, s.address ?? ''), s.connected ? null : el('div', {}, `at server ${s.server}`),
+      identities(s.identities))],
+    ['Since', s.connected ? time(s.since) : ''],
+    ['Timeout', s.timeout_ms / 1000 + ' s', 'number'],
+    ['Requests', s.connected ? number(s.requests) : '', 'number'],
+    ['Ephemeral znodes', firstPaths(s, s.ephemerals), 'paths'],
+    ['Watches', firstPaths(s, s.watches), 'paths'],
+  ])
+  const scope = admin ? 'The search also finds the clients of the other servers.'
+    : 'The search finds a session at another server by its whole ID. Identities and the clients of other servers need admin rights.'
+  return [pager('sessions', sessions), rows.length ? table(rows) : el('p', { className: 'soft' }, text ? 'No session matches.' : 'None'),
+    el('p', { className: 'soft note' }, scope)]
 }
 
-// nodes are links to the first few.
-function nodes(list = [], most = 3) {
-  const few = list.slice(0, most).map(path => el('div', {}, el('a', { href: link(path) }, stored(path))))
-  if (list.length > few.length) few.push(el('div', { className: 'soft' }, `and ${(list.length - few.length).toLocaleString()} more`))
-  return list.length ? el('div', {}, ...few) : ''
+const pathRow = ({ path, kind }) => el('div', {}, el('a', { href: link(path) }, stored(path)), kind ? el('span', { className: 'soft' }, ' ' + kind) : null)
+
+function firstPaths(session, { items, total }) {
+  if (!total) return ''
+  return el('div', {}, ...items.map(pathRow), total > items.length ? el('div', {}, sessionLink(session, `${number(total)} in all`)) : null)
+}
+
+function allPaths(name, list) {
+  const hidden = list.total - list.count
+  return el('div', {}, pager(name, list), el('div', {}, ...list.items.map(pathRow)), list.total ? null : 'None',
+    hidden > 0 ? el('p', { className: 'soft' }, `${plural(hidden, 'path')} that you may not see`) : null)
+}
+
+// describeSession describes one session, at whichever server its client is.
+function describeSession(s) {
+  const client = s.owner ? describeOwner(s.owner) : s.connected ? [stored(s.address), `, connected to server ${s.server}`] : [needsAdminRights()]
+  const server = s.owner?.server ?? s.server
+  const facts = [
+    ['Client', el('div', {}, ...client, ownMark(s))],
+    ['Timeout', s.timeout_ms / 1000 + ' s'],
+    ['Ephemeral znodes', allPaths('ephemerals', s.ephemerals)],
+    ['Watches', s.connected ? allPaths('watches', s.watches)
+      : server === s.this_server ? 'None, because its client is not connected.'
+        : `Only a client’s own server knows its watches. Open this session on the page of server ${server}.`],
+  ]
+  return [el('dl', { className: 'session' }, ...facts.flatMap(([name, value]) => [el('dt', {}, name), el('dd', {}, value)]))]
 }

@@ -1,8 +1,8 @@
 // Who uses the cluster most, as 'zabkeeper top' shows it, and who owns a session.
-import { crumbs, el, reload, spelled, stored, table, trouble, unspelled } from './elements.js'
-import { keepLoading, stale } from './loading.js'
-import { bytes, number } from './numbers.js'
-import { hasToken, link, poll, setToken } from './server.js'
+import { crumbs, el, reload, renew, spelled, stored, table, trouble, unspelled } from './elements.js'
+import { keepLoading, pause, stale } from './loading.js'
+import { bytes, number, time } from './numbers.js'
+import { hasToken, link, passwordHint, poll, setToken, user } from './server.js'
 
 // columns has the names by which the server sorts, by heading.
 const columns = { 'Requests/s': 'requests', 'Writes/s': 'writes', 'Bytes/s': 'bytes', Watches: 'watches', Ephemerals: 'ephemerals',
@@ -20,21 +20,28 @@ export function showTop(view, path, left) {
   const hold = el('button', { type: 'button' }, 'Pause')
   const form = el('form', { className: 'path wraps' }, subtree, el('button', {}, 'Go'), sort, hold)
   const tables = el('div', { className: 'cards top' }, el('p', { className: 'soft' }, 'Asking the servers…'))
-  view.replaceChildren(el('div', { className: 'place' }, crumbs(path, topLink), form), tables)
+  const age = el('p', { className: 'soft age', role: 'status' })
+  view.replaceChildren(el('div', { className: 'place' }, crumbs(path, topLink), form), age, tables)
+  let shownAt
+  const markAsOld = reason => { age.textContent = shownAt ? `${reason} These figures are from ${time(shownAt)}.` : reason }
 
   let round = null // ends when the user pauses, or sorts in another way
   function restart(paused) {
     round?.abort()
     round = paused ? null : new AbortController()
     hold.textContent = paused ? 'Continue' : 'Pause'
-    if (!round) return
+    if (!round) return markAsOld('Paused.')
     const ended = AbortSignal.any([left, round.signal])
     keepLoading(() => load(ended), ended)
   }
   async function load(ended) {
     try {
       const report = await poll('top', { path, sort: sortedBy })
-      if (!ended.aborted) showReport(tables, report)
+      if (ended.aborted) return
+      if (hasSelection(tables)) return markAsOld('Paused while text is selected.') // the rows change places
+      showReport(tables, report, path)
+      shownAt = Date.now()
+      age.textContent = ''
       return Math.max(2000, report.pause_ms ?? 0)
     } catch (e) {
       if (ended.aborted) return
@@ -46,6 +53,7 @@ export function showTop(view, path, left) {
     }
   }
   function sortBy(name) {
+    getSelection().empty()
     sortedBy = name
     sort.value = name
     restart(false)
@@ -62,9 +70,11 @@ export function showTop(view, path, left) {
   restart(false)
 }
 
-function showReport(tables, report) {
+const hasSelection = element => !getSelection().isCollapsed && getSelection().containsNode(element, true)
+
+function showReport(tables, report, path) {
   const focused = tables.contains(document.activeElement) && document.activeElement.href
-  tables.replaceChildren(...cards(report))
+  renew(tables, cards(report, path))
   if (focused) ([...tables.querySelectorAll('a')].find(a => a.href === focused) ?? document.getElementById('view')).focus({ preventScroll: true })
 }
 
@@ -74,6 +84,7 @@ function askForToken(view) {
   setToken('')
   const field = el('input', { ariaLabel: 'Token', placeholder: 'Token', required: true, pattern: ' *[A-Z2-7]+ *', autocomplete: 'off', spellcheck: false })
   const form = el('form', { className: 'card locked' }, el('h1', {}, 'Top needs admin rights'),
+    user() ? el('p', { className: 'caution' }, `The login ${user()} has no admin rights.${passwordHint()}`) : null,
     el('p', {}, "It shows every client's address, identity and paths. Run this on any server's machine, as root or as the server's user:"),
     el('pre', {}, 'zabkeeper top --page-token'),
     el('div', { className: 'path' }, field, el('button', { className: 'main' }, 'Open Top')),
@@ -89,8 +100,9 @@ function askForToken(view) {
 // Zeros fade, so that the eye finds the other numbers.
 const numberCell = ([name, text]) => [name, text, /^0( B)?$/.test(text) ? 'number zero' : 'number']
 
-const usage = u => [['Requests/s', number(u.requests_per_second)], ['Writes/s', number(u.writes_per_second)], ['Bytes/s', bytes(u.bytes_per_second)],
-  ['Watches', number(u.watches)], ['Ephemerals', number(u.ephemerals)], ['Stored', bytes(u.stored_bytes)]].map(numberCell)
+const traffic = u => [['Requests/s', number(u.requests_per_second)], ['Writes/s', number(u.writes_per_second)], ['Bytes/s', bytes(u.bytes_per_second)]].map(numberCell)
+
+const usage = u => [...traffic(u), ...[['Watches', number(u.watches)], ['Ephemerals', number(u.ephemerals)], ['Stored', bytes(u.stored_bytes)]].map(numberCell)]
 
 // The list above the tables sorts, too, so the keyboard passes these buttons by.
 function heading(name) {
@@ -102,9 +114,10 @@ function heading(name) {
 const session = c => el('span', {}, el('a', { href: '#/sessions/' + c.session }, stored(c.session)),
   c.sessions ? null : el('span', { className: 'badge', title: 'It has ended, or left its server' }, 'left'))
 
-const identities = list => el('div', { className: 'soft' }, ...(list ?? []).map(id => el('div', {}, stored(id))))
+export const identities = list => el('div', { className: 'soft' }, ...(list ?? []).map(id => el('div', {}, stored(id))))
 
-function cards(report) {
+function cards(report, path) {
+  const ofClient = path === '/' ? usage : traffic // what a client owns is only known for the whole tree
   const card = (title, rows, cells) => el('section', { className: 'card' }, el('h2', {}, title),
     rows?.length ? table(rows.map(cells), heading) : el('p', { className: 'soft' }, sortedBy ? `None with ${sortedBy} above 0` : 'None'))
   return [
@@ -113,18 +126,29 @@ function cards(report) {
     ...report.slowed?.length ? [card('Slowed', report.slowed, s => [['Address or identity', stored(s.target)],
       ['Limit', `${s.requests_per_second} requests/s`], ['Time left', `${number(Math.ceil(s.left_ms / 1000))} s`], ['At servers', s.servers.join(', ')]])] : [],
     card('Sessions', report.clients, c => [['Session', session(c)], ['Client', el('div', {}, stored(c.address ?? 'unknown'), identities(c.identities))],
-      ['Server', String(c.server ?? ''), 'number'], ...usage(c)]),
-    card('Addresses', report.addresses, a => [['Address', stored(a.address ?? 'unknown')], ['Sessions', number(a.sessions), 'number'], ...usage(a)]),
+      ['Server', String(c.server ?? ''), 'number'], ...ofClient(c)]),
+    card('Addresses', report.addresses, a => [['Address', stored(a.address ?? 'unknown')], ['Sessions', number(a.sessions), 'number'], ...ofClient(a)]),
     card('Subtrees', report.subtrees, s => [['Subtree', el('a', { href: topLink(s.path) }, stored(s.path))], ['Znodes', number(s.znodes), 'number'], ...usage(s)]),
   ]
 }
 
-// ownerOf returns an element that will say which client has a session.
+export const needsAdminRights = () => el('a', { href: '#/top/' }, 'Seeing the client needs admin rights.')
+
+export function describeOwner(o) {
+  const where = o.connected ? `connected to server ${o.server}` : o.problem ? `last seen at server ${o.server}; ${o.problem}` : `not connected; last seen at server ${o.server}`
+  return [stored(o.address ?? 'an unknown address'), el('span', {}, ', ' + where), identities(o.identities)]
+}
+
+// ownerOf returns an element that says which client has a session, and stays current as long as it is on the page.
 export function ownerOf(session) {
   const shown = el('div', {})
-  poll('owner', { session }).then(o => {
-    const where = o.connected ? `connected to server ${o.server}` : o.problem ? `last seen at server ${o.server}; ${o.problem}` : `not connected; last seen at server ${o.server}`
-    shown.append(stored(o.address ?? 'an unknown address'), el('span', {}, ', ' + where), identities(o.identities))
-  }, e => shown.append(e.status === 403 ? el('a', { href: '#/top/' }, 'Seeing the client needs admin rights.') : el('span', { className: 'soft' }, e.message)))
+  const failed = e => [e.status === 403 ? needsAdminRights() : el('span', { className: 'soft' }, e.message)]
+  async function follow() {
+    do {
+      if (!document.hidden || !shown.firstChild) renew(shown, await poll('owner', { session }).then(describeOwner, failed))
+      await pause(2000)
+    } while (shown.isConnected)
+  }
+  follow()
   return shown
 }

@@ -28,14 +28,15 @@ export function showTree(view, path, left) {
   keepLoading(async () => {
     const node = await loadDetail().catch(async e => {
       if (e.status === 404) await loadList?.().catch(() => {}) // its siblings still change
+      if (e.status === 400) list.parentElement.hidden = true // the path is invalid, so there is nothing to wait for
       throw e
     })
     if (left.aborted) return
     // A node without children is shown among those of its parent, until it gets some.
     const dir = path === '/' || node?.stat.children || node && listed === path ? path : parent(path)
+    list.parentElement.classList.toggle('value-first', dir !== path || node?.stat.length > 0)
     if (dir !== listed) {
       listed = dir
-      list.parentElement.classList.toggle('leaf', dir !== path)
       loadList = showChildren(list, dir, path, left)
     }
     await loadList()
@@ -94,7 +95,7 @@ function detailLoader(card, path) {
   }
 }
 
-// Arrows move through the children, and up and down the tree.
+// Arrows move through the children, and up and down the tree. Space unfolds a child.
 function onKey(event, path) {
   if (event.target.closest('dialog, form.edit, select') || event.ctrlKey || event.metaKey || event.altKey) return
   if (event.target.closest('input, pre')) { // these need the other keys themselves
@@ -107,6 +108,7 @@ function onKey(event, path) {
   const to = { ArrowDown: rows[at + 1], ArrowUp: rows[Math.max(at - 1, 0)] }[event.key]
   if (to) to.focus()
   else if (event.key === 'ArrowRight' && at >= 0) rows[at].click()
+  else if (event.key === ' ' && event.target.matches('.toggle + a')) event.target.previousSibling.click()
   else if (event.key === 'ArrowLeft' && path !== '/') location.hash = link(parent(path))
   else if (event.key === '/') document.querySelector('.path input').select()
   else return

@@ -1,6 +1,6 @@
 // The one way in which the page changes the tree.
 import { trouble } from './elements.js'
-import { api, noteChange } from './server.js'
+import { api, noteChange, passwordHint } from './server.js'
 
 // whileBusy disables a button, or the controls of a form, until work has ended. It does nothing if they are busy already.
 export async function whileBusy(scope, work) {
@@ -28,8 +28,9 @@ export function write(scope, { method = 'PUT', what, parameters, body, done, exp
     const error = await api(method, what, parameters, body).then(() => null, e => e)
     noteChange()
     if (!error) return done()
-    if (!error.isFromServer) error.message = unknownOutcome
-    const text = await explain(error)
+    if (!error.isFromServer) Object.assign(error, { message: unknownOutcome, isUnconfirmed: true })
+    let text = await explain(error)
+    if (text && error.status === 403) text = text.replace(/\.?$/, '.') + passwordHint()
     if (text) trouble(text.includes(parameters.path) ? text : `${parameters.path}: ${text}`)
   })
 }

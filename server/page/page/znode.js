@@ -7,7 +7,7 @@ import { editButton } from './editing.js'
 import { el, renew, stored } from './elements.js'
 import { fillCard } from './memory.js'
 import { exactDuration, plural, time } from './numbers.js'
-import { mayWrite } from './server.js'
+import { mayWrite, passwordHint } from './server.js'
 import { exportButton, importButton } from './subtree.js'
 import { ownerOf } from './top.js'
 
@@ -16,6 +16,7 @@ import { ownerOf } from './top.js'
 export function showNode(card, path, node) {
   const text = el('pre', { tabIndex: 0, ariaLabel: 'Data' })
   const empty = el('p', { className: 'soft' })
+  const binary = el('p', { className: 'soft note' }, 'This data is not text, so the page cannot edit it. Use ', el('code', {}, 'zabkeeper set'), '.')
   const choice = el('select', { ariaLabel: 'Show data as' })
   const acl = el('div', {})
   const facts = el('div', { className: 'group' })
@@ -35,7 +36,10 @@ export function showNode(card, path, node) {
   let forms
   let chosen = '' // by the user
   let session // whose client is shown
-  const showData = () => renew(text, [(choice.value === 'JSON' ? coloured : stored)(forms[choice.value]())])
+  function showData() {
+    text.classList.toggle('hex', choice.value.startsWith('hex'))
+    renew(text, [(choice.value === 'JSON' ? coloured : stored)(forms[choice.value]())])
+  }
   choice.addEventListener('change', () => {
     chosen = choice.value
     showData()
@@ -50,6 +54,7 @@ export function showNode(card, path, node) {
     empty.hidden = !text.hidden
     empty.textContent = node.data === null ? 'No data (null)' : 'No data (0 bytes)'
     edit.hidden = !forms.text
+    binary.hidden = !edit.hidden || !mayWrite()
     forParents.hidden = Boolean(node.stat.owner)
     renew(acl, [describeACL(node.acl ?? [])])
     renew(facts, factsOf(node).flatMap(([name, value]) => [el('dt', {}, name), el('dd', {}, value)]))
@@ -59,7 +64,7 @@ export function showNode(card, path, node) {
     }
   }
   update()
-  fillCard(card, path, bar, dataBar, text, empty, el('section', { className: 'part' }, aclBar, acl), el('dl', { className: 'part' }, facts, owner),
+  fillCard(card, path, bar, dataBar, text, empty, binary, el('section', { className: 'part' }, aclBar, acl), el('dl', { className: 'part' }, facts, owner),
     mayWrite() ? '' : readOnlyNote())
   return update
 }
@@ -74,7 +79,7 @@ export function showMissing(card, path) {
 // showUnreadable gets the znode's ACL and stat if the user has the permission admin, and otherwise null.
 export function showUnreadable(card, path, node) {
   const aclBar = el('div', { className: 'bar' }, el('h3', {}, 'ACL'), node && mayWrite() ? aclButton(card, path, node) : null)
-  fillCard(card, path, titleBar(path, null), el('p', { className: 'caution' }, `Permission denied. Log in as a user who may read ${path}.`),
+  fillCard(card, path, titleBar(path, null), el('p', { className: 'caution' }, `Permission denied. Log in as a user who may read ${path}.${passwordHint()}`),
     node ? el('section', { className: 'part' }, aclBar, describeACL(node.acl ?? [])) : '')
 }
 

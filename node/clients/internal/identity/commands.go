@@ -151,3 +151,30 @@ func (v Viewer) Show(path string) string {
 	}
 	return clientlog.PrintablePath(path)
 }
+
+// Sees returns a function that reports whether the client may list every ancestor of a path, by the ACLs and the access
+// rules. That function locks the state, logs no refusal, and can be used without the connection's lock.
+func (c *Client) Sees() func(path string) bool {
+	v, guard := c.Viewer(), c.newGuard(c.authorizer.Rules())
+	known := map[string]bool{}
+	mayList := func(dir string) bool {
+		may, isKnown := known[dir]
+		if !isKnown {
+			request := wire.PathWatchRequest{Path: []byte(dir)}
+			v.authorizer.state.RLock()
+			_, res := v.authorizer.state.Current().Tree.Read(wire.OpExists, request.Append(nil), &v.reader, nil)
+			v.authorizer.state.RUnlock()
+			may = (res.Err == wire.OK || res.Err == wire.ErrNoNode) && !guard.Forbids(request.Path, access.Read)
+			known[dir] = may
+		}
+		return may
+	}
+	return func(path string) bool {
+		for end := range len(path) {
+			if path[end] == '/' && !mayList(path[:max(end, 1)]) {
+				return false
+			}
+		}
+		return v.mayRead
+	}
+}

@@ -80,31 +80,21 @@ race_packages() {
   unit_packages | grep -vE "/zabkeeper/($sequential)$"
 }
 
-# These tests of tree are long and sequential. Part 'long' runs them with only the detector's check of unsafe pointers.
-pointer_tests='Test(UnusedBytesAreReclaimed|NoTransactionExceedsItsBudget|BytesFollowTheHeap|MemoryOfWatches|ReadsAreBounded|PathIndexClosesGaps)'
-
-# These long tests have goroutines, so they run in part 'race' instead of 'long'.
-concurrent_tests='Test(Faults|IdlePathsDoNotAccumulate|AllReadersAgree|Damage)'
-
 part_race() {
   local packages
   packages=$(race_packages)
   export CGO_ENABLED=1
-  # TestEndlessNodeIsRefused is about sizes, and would take minutes with the detector.
-  check go_test -race -p 2 -parallel 4 -skip "^($long_tests|$pointer_tests|TestEndlessNodeIsRefused)\$" $packages
+  check go_test -race -p 2 -parallel 4 $packages
   # With fewer than four processors, a server has only one sender.
   GOMAXPROCS=16 check go_test -race -p 2 -count=5 -run '^TestSenders' ./node
-  if $full; then go_test -race -p 2 -parallel 4 -run "^$concurrent_tests\$" $(folders_with "$concurrent_tests"); fi
+  # The race detector gets other system calls than those that ship. So these run with only its check of unsafe pointers.
+  CGO_ENABLED=0 go_test -gcflags=-d=checkptr ./internal/network/socket
 }
 
-# folders_with PATTERN prints the folders that have such a unit test.
-folders_with() { grep -rlE --include='*_test.go' --exclude-dir={bin,systemtest,tools} "^func $1\(" . | xargs dirname | sort -u; }
-
-# The unit tests that 'make test' skips, except for the simulator's.
+# The unit tests, with the long ones that 'make test' skips, except for the simulator's. Some of tree's are too slow for part 'race'.
 part_long() {
-  check go_test -count=1 -p 2 -run "^$long_tests\$" -skip "^($pointer_tests|$concurrent_tests)\$" \
-    $(folders_with "$long_tests" | grep -vxF ./node/sim)
-  go_test -gcflags=-d=checkptr -run "^$pointer_tests\$" ./tree
+  check go_test -count=1 -p 2 $(unit_packages | grep -vE '/zabkeeper/(node/sim|tree)$')
+  go_test -gcflags=-d=checkptr ./tree
 }
 
 # TestSeeds has seeds 1 to 6 in each mode, and 'make test' has 7 and 8. The full tier adds more.
@@ -114,7 +104,7 @@ part_simulator() {
     go_test -count=1 -timeout 0 -run '^Test(Seeds|Determinism|Holders)$' ./node/sim
     return
   fi
-  go_test -count=1 -timeout 0 -run "^$long_tests\$" ./node/sim
+  go_test -count=1 -timeout 0 ./node/sim
   "$ZABKEEPER_TEST_PROGRAM" simulate --from 9 --seeds 42 # 'simulate --minutes 5' tries new ones
 }
 

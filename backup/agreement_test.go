@@ -93,7 +93,7 @@ func corrupt(t *testing.T, dir, file, corruption string) bool {
 // TestAllReadersAgree damages each file of a stopped server in several ways. The start, verify and restore (which both call Read), and
 // Salvage must name the same loss, and that must be the true one. The scrub must find and repair the same corruption in a running server.
 func TestAllReadersAgree(t *testing.T) {
-	longtests.Mark(t)
+	longtests.MarkConcurrent(t)
 	h := &history{start: time.Now().Truncate(time.Second), data: make([]byte, 200), random: true}
 	for range 40 {
 		h.create()

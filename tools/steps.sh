@@ -14,12 +14,6 @@ step() { printf '\n== %s (%s)\n' "$*" "$(minutes $SECONDS)"; }
 # unit_packages prints the packages whose tests start no other program.
 unit_packages() { go list ./... | grep -vE '/(systemtest|tools)/'; }
 
-# long_names prints the unit tests that call longtests.Mark. 'make test' skips them, and '.ci/run --full' runs them in other parts.
-long_names() {
-  grep -rh -B1 --include='*_test.go' --exclude-dir=bin '^[[:space:]]longtests\.Mark(t)' . | sed -n 's/^func Test\([^(]*\)(.*/\1/p'
-}
-long_tests="Test($(long_names | paste -s -d '|' -))"
-
 # link_program builds the program that all system tests share. Without it, each package links its own.
 test_program=$PWD/bin/test/zabkeeper
 link_program() {

@@ -53,7 +53,7 @@ with_tests() { go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{
 
 step "layout and unit tests"
 # Some tests wait, so more run at a time than there are processors.
-go test -vet=off -p 3 -parallel 8 -timeout 15m -skip "^$long_tests\$" $(with_tests $(unit_packages)) | tee bin/test/units.log || failed=true
+go test -vet=off -p 3 -parallel 8 -timeout 15m $(with_tests $(unit_packages)) | tee bin/test/units.log || failed=true
 
 step "real clusters, and the scripts"
 await $clusters_pid bin/test/clusters.log

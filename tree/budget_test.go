@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -59,6 +60,7 @@ func costlyOperation(r *rand.Rand, name string) (op subOp, created int) {
 // No transaction of up to 1 MB costs more than its budget plus one operation. A transaction that
 // exceeds its budget changes nothing.
 func TestNoTransactionExceedsItsBudget(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	const operationMax = 1 + 201*(1+ACLEntriesMax) // cost of the most expensive costlyOperation
 	r := rand.New(rand.NewPCG(1, 2))
 	f := costlyTree(t)
@@ -184,6 +186,7 @@ func TestACLEntriesAreBounded(t *testing.T) {
 }
 
 func TestReadsAreBounded(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	f := newFixture(t)
 	f.mustCreate("/wide", "", 0)
 	for i := range ReadCostMax + 1 { // queues become as long, and ZooKeeper lists them

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 // TestPathIndex compares the index with a map while nodes are added, removed and added again.
@@ -48,6 +50,7 @@ func TestPathIndex(t *testing.T) {
 // TestPathIndexClosesGaps removes nodes from tables at their maximum load, where closing a gap
 // moves the most entries.
 func TestPathIndexClosesGaps(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		index := newPathIndex()

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 // liveBytes returns the size of the heap after a garbage collection.
@@ -19,6 +21,7 @@ func liveBytes() int64 {
 // path, including 18 for the path, 88 bytes for the only watch of a client, and 28 for each further watcher of a path. The limits
 // leave a margin for other Go releases.
 func TestMemoryOfWatches(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	const n = 100_000
 	for _, test := range []struct {
 		name     string

@@ -53,7 +53,7 @@ func TestSearch(t *testing.T) {
 	if s.rounds == 0 && *searchTime == 0 {
 		s.rounds = 7
 		s.moves = 12_000
-		if raceDetectorRuns() {
+		if longtests.RaceDetectorRuns() {
 			s.moves = 300 // the cores start no goroutines, so it has nothing to find
 		}
 	}
@@ -71,7 +71,7 @@ func TestSearch(t *testing.T) {
 	if *searchTime == 0 { // a short search cannot reach every pair
 		missing = slices.DeleteFunc(missing, func(s deviation.Set) bool { return bits.OnesCount32(uint32(s)) > 1 })
 	}
-	if len(missing) > 0 && !raceDetectorRuns() {
+	if len(missing) > 0 && !longtests.RaceDetectorRuns() {
 		t.Errorf("never reached: %q; search longer, or add the moves that lead there", missing)
 	}
 }
@@ -81,11 +81,6 @@ func TestSearch(t *testing.T) {
 func isPullOfAFounder(pair deviation.Set) bool {
 	const pulls = deviation.Pull | deviation.PullTruncation | deviation.PullSnapshot | deviation.DonorLost
 	return pair&deviation.Founding != 0 && pair&pulls != 0
-}
-
-func raceDetectorRuns() bool {
-	info, ok := debug.ReadBuildInfo()
-	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
 
 // Two clusters make the same moves. Copies of one of them make other moves, which must not affect it.

@@ -45,7 +45,7 @@ const victimTimeout = 2 * time.Second
 // TestFaults injects faults into every recipe before and after its requests, on real servers. The scenarios check their recipe's
 // guarantee, and that it works afterwards. Then no ephemeral znode and no watch may be left, although the sessions live on.
 func TestFaults(t *testing.T) {
-	longtests.Mark(t)
+	longtests.MarkConcurrent(t)
 	var cluster *embedded.Cluster
 	servers, faults := strings.Split(*otherServers, ","), []fault{cancelCall, disconnect, lateRequest}
 	if *otherServers == "" {

@@ -40,7 +40,7 @@ var joinRecipe = map[string]func(w *fixture, c *client.Client, path string) (lea
 }
 
 func TestIdlePathsDoNotAccumulate(t *testing.T) {
-	longtests.Mark(t)
+	longtests.MarkConcurrent(t)
 	for name, join := range joinRecipe {
 		for _, form := range []string{"/top/%d", "/top/%d/deep/lock"} {
 			for _, crash := range []bool{false, true} {

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 // endlessText is a text that does not end.
@@ -18,6 +20,7 @@ func (endlessText) Read(p []byte) (int, error) {
 }
 
 func TestEndlessNodeIsRefused(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	r := newReader(io.MultiReader(strings.NewReader(`{"path":"/a"} {"path":"/b","text":"`), endlessText{}))
 	batch, err := r.batch()
 	if len(batch) != 1 || !errors.Is(err, ErrInput) || !errors.Is(err, errTooLong) || !strings.HasPrefix(err.Error(), "line 1 of the input") {

@@ -236,7 +236,7 @@ func run(t *testing.T, name string, args ...string) (string, error) {
 	defer cancel()
 	c := exec.CommandContext(ctx, name, args...)
 	c.Dir = "../.."
-	c.Env = append(os.Environ(), "ZABKEEPER_TESTS=go") // includes the long tests
+	c.Env = append(os.Environ(), "ZABKEEPER_TESTS=all") // includes the long tests
 	out, err := c.CombinedOutput()
 	if ctx.Err() != nil {
 		t.Fatalf("%s %s has not ended in ten minutes, which proves nothing on a busy machine", name, args[0])

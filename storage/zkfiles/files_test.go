@@ -151,7 +151,7 @@ var damageSeed = flag.Uint64("seed", 1, "chooses the bytes that TestDamage chang
 // TestDamage changes one random byte of a file at a time. Either the result is the same, or the error names the file
 // and the position, and says what to do.
 func TestDamage(t *testing.T) {
-	longtests.Mark(t)
+	longtests.MarkConcurrent(t)
 	random := rand.New(rand.NewPCG(*damageSeed, 0))
 	for _, file := range []string{"3.9.6/snapshot.3b", "3.9.6/log.1f", "3.9.6/log.3d", "3.9.6-gz/snapshot.3e.gz",
 		"3.9.6-snappy/snapshot.43.snappy"} {

@@ -41,6 +41,7 @@ var uses = map[string]use{
 	"chat":           {args: "--room r --name n", input: "hello\n"},
 	"cli":            {input: "get /whose\nset /a x\n"},
 	"config check":   {args: "--nodes nodes.txt"},
+	"config show":    {mayFail: true},
 	"cp":             {args: "/whose /copied"},
 	"create":         {args: "/created"},
 	"delete":         {args: "/a"},

@@ -42,15 +42,24 @@ func (l *Loss) String() string {
 	for _, err := range l.Damage {
 		fmt.Fprintf(&b, "damaged: %v\n", err)
 	}
-	lastAt := ""
-	if !l.LastAt.IsZero() {
-		lastAt = FormatTime(l.LastAt)
+	fmt.Fprintf(&b, "saved: everything up to transaction %s of %s\nlost: %s", l.Saved, FormatTime(l.SavedAt), l.lost())
+	return b.String()
+}
+
+// IsNone reports whether every transaction was saved, beyond doubt.
+func (l *Loss) IsNone() bool { return l.onDisk().IsNone() }
+
+func (l *Loss) lost() string {
+	if l.LastAt.IsZero() {
+		return l.onDisk().Lost("")
 	}
+	return l.onDisk().Lost(FormatTime(l.LastAt))
+}
+
+func (l *Loss) onDisk() *disk.Loss {
 	found := l.found
 	found.Saved, found.Last, found.Open = l.Saved, l.Last, l.Open
-	lost := found.Lost(lastAt)
-	fmt.Fprintf(&b, "saved: everything up to transaction %s of %s\nlost: %s", l.Saved, FormatTime(l.SavedAt), lost)
-	return b.String()
+	return &found
 }
 
 // Salvage reads the newest state that a damaged data directory still has; see disk.Salvage. It changes no file.
@@ -102,8 +111,7 @@ func salvageIfComplete(dir string, failure error, report func(string)) (Loaded, 
 	if err != nil || loss.Open || loss.Last != loss.Saved {
 		return Loaded{}, failure
 	}
-	_, lost, _ := strings.Cut(loss.String(), "\nlost: ")
 	report(fmt.Sprintf("warning: no server can start with %s, which has lost its identity or its promises; its data is readable (lost: %s)",
-		dir, lost))
+		dir, loss.lost()))
 	return state, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/reflow"
 )
 
@@ -64,9 +65,10 @@ func setHelp(root *cobra.Command) {
 // newHelpCommand replaces cobra's help command, which prints the whole help when it is asked about an unknown command.
 func newHelpCommand(printWhole func(*cobra.Command)) *cobra.Command {
 	return &cobra.Command{
-		Use:     "help [COMMAND | all]",
-		Short:   "Explain a command, or list all commands",
-		Example: "  zabkeeper help create\n  zabkeeper help all",
+		Use:         "help [COMMAND | all]",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Explain a command, or list all commands",
+		Example:     "  zabkeeper help create\n  zabkeeper help all",
 		RunE: func(c *cobra.Command, args []string) error {
 			topic, rest, err := c.Root().Find(args)
 			if err != nil {

@@ -15,15 +15,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/shell"
 )
 
-// readCommands change nothing, and neither do their subcommands. Package shell knows that of its own commands. Any other
-// command counts as one that writes, so that a new command is strict by default.
-var readCommands = []string{"backup list", "backup show", "backup verify", "completion", "diff", "export", "help", "history",
-	"launcher", "node list", "simulate", "status", "top owner", "trace", "version", "word", cobra.ShellCompRequestCmd}
-
-// guessNamingCommands say which server they have chosen if the user has named none. The shell does that itself.
-var guessNamingCommands = []string{"import", "backup restore", "undo", "migrate", "follow", "node add", "node remove", "node replace",
-	"top end", "top slow", "top release", "chat", "bench", "fault"}
-
 // nameOf returns a command's name without the program's, such as "backup create".
 func nameOf(c *cobra.Command) string { return strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" ") }
 
@@ -40,14 +31,14 @@ func isList(c *cobra.Command) bool {
 // strictnessOf says what a command with these arguments refuses.
 func strictnessOf(c *cobra.Command, args []string) flagcheck.Strictness {
 	name := nameOf(c)
-	isRead := func(read string) bool { return strings.HasPrefix(name+" ", read+" ") }
+	isCompletion := name == cobra.ShellCompRequestCmd || strings.HasPrefix(name, "completion ") // cobra defines these
 	switch {
 	// People restart a server, stop one, or delete a copy of the data if these commands succeed.
 	case name == "config check", c.Flags().Changed("may-stop"), c.Flags().Changed("contains"):
 		return flagcheck.Checks
 	case isShellCommand(c):
 		return shell.Strictness(name)
-	case c.HasSubCommands(), slices.ContainsFunc(readCommands, isRead):
+	case c.HasSubCommands(), flagcheck.OnlyReads.Of(c), isCompletion:
 		return flagcheck.Reads
 	case isList(c), name == "node format" && len(args) == 0:
 		return flagcheck.Reads
@@ -75,7 +66,7 @@ func checkLine(env *cluster.Environment, c *cobra.Command, args, words []string)
 	}
 	// With --data, a command works on a directory, so the default cluster does not matter.
 	env.Cluster.ForWrites = strictness == flagcheck.Writes && !c.Flags().Changed("data")
-	if slices.Contains(guessNamingCommands, name) {
+	if flagcheck.NamesGuess.Of(c) {
 		env.Cluster.NameGuess(env.Stderr)
 	}
 	if name == "export" {

@@ -8,16 +8,18 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/system/product"
 )
 
 func newVersionCommand(env *cluster.Environment) *cobra.Command {
 	var output console.Format
 	c := &cobra.Command{
-		Use:     "version",
-		Short:   "Print the version",
-		Example: "  zabkeeper version",
-		Args:    cobra.NoArgs,
+		Use:         "version",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Print the version",
+		Example:     "  zabkeeper version",
+		Args:        cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if output != console.Text {
 				return output.Write(env.Stdout, map[string]string{

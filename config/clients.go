@@ -38,11 +38,11 @@ type ConnectionThrottle struct {
 
 func (c *Config) validateWatchHistory(p *Problems) {
 	if c.ReplayWatchEvents && c.WatchHistoryBytes == 0 {
-		p.add("", 0, "replay_watch_events", "there are no events to replay, because watch_history_bytes is 0",
+		p.addSetting("replay_watch_events", "", "there are no events to replay, because watch_history_bytes is 0",
 			"remove one of the two settings")
 	}
 	if c.WatchHistoryBytes == 0 && c.ResultHistoryBytes > 0 && c.ResultHistoryBytes != Defaults().ResultHistoryBytes {
-		p.add("", 0, "result_history_bytes", "no connection can move without its events, and watch_history_bytes is 0",
+		p.addSetting("result_history_bytes", "", "no connection can move without its events, and watch_history_bytes is 0",
 			"remove one of the two settings")
 	}
 }
@@ -52,7 +52,7 @@ func (c *Config) validateThrottle(p *Problems) {
 	throttle := &c.ConnectionThrottle
 	if heaviest := max(throttle.GlobalWeight, throttle.LocalWeight, throttle.RenewWeight); throttle.WeightEnabled && throttle.Tokens > 0 &&
 		throttle.Tokens < heaviest {
-		p.add("", 0, "connection_throttle.tokens",
+		p.addSetting("connection_throttle.tokens", "",
 			"less than the weight of one session, so some clients could never connect",
 			"make it at least as large as the largest weight")
 	}

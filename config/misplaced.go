@@ -68,9 +68,7 @@ func adviceForZooKey(key string, known []string) string {
 	if zoo == nil {
 		return ""
 	}
-	// Most descriptions begin with the name of our own setting, in backquotes.
-	described, _, _ := strings.Cut(strings.TrimPrefix(zoo.effect.handledBy, "`"), "`")
-	ours := cmp.Or(zoo.effect.sets, described)
+	ours := cmp.Or(zoo.effect.sets, zoo.effect.counterpart)
 	switch {
 	case slices.Contains(known, ours):
 		return intro + "its counterpart here is " + ours

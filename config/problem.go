@@ -18,6 +18,9 @@ type Problem struct {
 	What  string `json:"what"`
 	Fix   string `json:"fix,omitempty"`
 
+	// Key is the setting that the problem is about, for code that acts on it; "" if it is unknown.
+	Key string `json:"-"`
+
 	denied bool // this user may not read a file
 }
 
@@ -68,6 +71,11 @@ func (p Problems) orNil() error {
 
 func (p *Problems) add(file string, line int, value, what, fix string) {
 	*p = append(*p, Problem{File: file, Line: line, Value: value, What: what, Fix: fix})
+}
+
+// addSetting adds a problem with a setting, whose line the caller does not know. The detail follows the key, as in " = 5".
+func (p *Problems) addSetting(key, detail, what, fix string) {
+	*p = append(*p, Problem{Key: key, Value: key + detail, What: what, Fix: fix})
 }
 
 // addUnreadable is like the method add, for a file that could not be read because of err.

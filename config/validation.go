@@ -21,12 +21,12 @@ import (
 func (c *Config) Validate(t *Table) Problems {
 	var p Problems
 	if c.Data == "" {
-		p.add("", 0, "data", "the data directory is missing", "set data")
+		p.addSetting("data", "", "the data directory is missing", "set data")
 	}
 	if strings.HasPrefix(c.Data, "~") || strings.HasPrefix(c.Data, "$") {
 		// If the directory exists, an earlier version created it, so keep using it.
 		if _, err := os.Stat(c.Data); errors.Is(err, fs.ErrNotExist) {
-			p.add("", 0, "data = "+c.Data, "only a shell replaces ~ and variables", "write the whole path")
+			p.addSetting("data", " = "+c.Data, "only a shell replaces ~ and variables", "write the whole path")
 		}
 	}
 	if t != nil && t.Row(c.ID) == nil {
@@ -34,7 +34,7 @@ func (c *Config) Validate(t *Table) Problems {
 			"set id to one of "+t.numbers())
 	}
 	if shortest, longest := c.SessionTimeouts(); shortest > longest {
-		p.add("", 0, fmt.Sprintf("min_session_timeout = %v", shortest),
+		p.addSetting("min_session_timeout", " = "+shortest.String(),
 			fmt.Sprintf("longer than max_session_timeout = %v", longest), "make it shorter")
 	}
 	for _, a := range []struct{ key, value, port string }{
@@ -44,20 +44,20 @@ func (c *Config) Validate(t *Table) Problems {
 		{"http_tls.address", c.HTTPTLS.Address, "7443"}, {"admin_tls.address", c.AdminTLS.Address, "7443"},
 	} {
 		if _, port, err := net.SplitHostPort(a.value); a.value != "" && (err != nil || !isPortNumber(port, 0)) {
-			p.add("", 0, a.key+" = "+a.value, "not host:port", fmt.Sprintf(`write ":%s" or "10.0.0.1:%s"`, a.port, a.port))
+			p.addSetting(a.key, " = "+a.value, "not host:port", fmt.Sprintf(`write ":%s" or "10.0.0.1:%s"`, a.port, a.port))
 		}
 	}
 	if d := c.SuperDigest; d != "" && !strings.Contains(d, ":") {
-		p.add("", 0, "super_digest", "not super:DIGEST", "write super: and the digest of the password")
+		p.addSetting("super_digest", "", "not super:DIGEST", "write super: and the digest of the password")
 	}
 	for i, user := range c.BackupUsers { // an entry may contain a password, so it is not quoted
 		if m, err := access.ParseMember(user); err != nil || !slices.Contains([]string{"sasl", "x509", "digest"}, m.Scheme) {
-			p.add("", 0, fmt.Sprintf("backup_users: entry %d", i+1), "not a login", `write "sasl:USER", "x509:SUBJECT" or "digest:USER:HASH"`)
+			p.addSetting("backup_users", fmt.Sprint(": entry ", i+1), "not a login", `write "sasl:USER", "x509:SUBJECT" or "digest:USER:HASH"`)
 		}
 	}
 	for _, w := range c.FourLetterWords {
 		if w != "*" && len(w) != 4 {
-			p.add("", 0, "four_letter_words: "+w, "not a four-letter word", `write words like "srvr", or "*" for all`)
+			p.addSetting("four_letter_words", ": "+w, "not a four-letter word", `write words like "srvr", or "*" for all`)
 		}
 	}
 	for _, list := range []struct {
@@ -66,13 +66,13 @@ func (c *Config) Validate(t *Table) Problems {
 	}{{"operators", c.Operators}, {"proxies", c.Proxies}} {
 		for _, v := range list.value {
 			if _, ok := parseNetwork(v); !ok {
-				p.add("", 0, list.key+": "+v, "not an address or network",
+				p.addSetting(list.key, ": "+v, "not an address or network",
 					`write addresses like "10.0.0.7" and networks like "10.0.0.0/24"`)
 			}
 		}
 	}
 	if !strings.HasPrefix(c.Admin.Commands, "/") || strings.Trim(c.Admin.Commands, "/") == "" {
-		p.add("", 0, "admin.commands = "+c.Admin.Commands, "not a path", `write a path like "/commands"`)
+		p.addSetting("admin.commands", " = "+c.Admin.Commands, "not a path", `write a path like "/commands"`)
 	}
 	c.validateWatchHistory(&p)
 	c.validateThrottle(&p)
@@ -111,7 +111,7 @@ func (c *Config) validateTiming(p *Problems) {
 	t := &c.Timing
 	mustBeLess := func(a string, x time.Duration, b string, y time.Duration, why string) {
 		if x >= y {
-			p.add("", 0, fmt.Sprintf("timing.%s = %v", a, x), fmt.Sprintf("must be less than %s, which is %v", b, y), why)
+			p.addSetting("timing."+a, " = "+x.String(), fmt.Sprintf("must be less than %s, which is %v", b, y), why)
 		}
 	}
 	mustBeLess("quorum_timeout", t.QuorumTimeout, "timing.follow_timeout", t.FollowTimeout,
@@ -120,7 +120,7 @@ func (c *Config) validateTiming(p *Problems) {
 	mustBeLess("ping", t.Ping, "half of timing.peer_timeout", t.PeerTimeout/2, "leave time for two pings")
 	mustBeLess("heartbeat", t.Heartbeat, "half of timing.link_timeout", t.LinkTimeout/2, "leave time for two heartbeats")
 	if t.PenaltyMin > t.PenaltyMax { // a penalty is how long a failed leader may not stand for election again
-		p.add("", 0, fmt.Sprintf("timing.penalty_min = %v", t.PenaltyMin),
+		p.addSetting("timing.penalty_min", " = "+t.PenaltyMin.String(),
 			fmt.Sprintf("longer than timing.penalty_max = %v", t.PenaltyMax), "make it shorter")
 	}
 }

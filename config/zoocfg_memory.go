@@ -16,7 +16,7 @@ func zooMemory() (keys []zooKey) {
 		if name == "watch_history_bytes" || name == "result_history_bytes" {
 			preset = "8388608"
 		}
-		keys = append(keys, zooKey{name, ownKey, inFileOrFlag, anyTextRule, preset, "not in ZooKeeper", handledBy("`" + name + "`")})
+		keys = append(keys, zooKey{name, ownKey, inFileOrFlag, anyTextRule, preset, "not in ZooKeeper", handledAs(name, "")})
 	}
 	return keys
 }

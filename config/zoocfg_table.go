@@ -33,6 +33,7 @@ type zooKey struct {
 type effect struct {
 	sets        string // our setting with the same meaning
 	handledBy   string // only a description: a method of zooCfg must implement the effect, often from several keys
+	counterpart string // our setting that the description names first; "" for none
 	needless    string // it is ignored; this says why it is not needed
 	unsupported string // it is not supported; this is the warning if the value is not ZooKeeper's default
 	refused     string // why the server does not start, unless the value is ZooKeeper's default
@@ -44,6 +45,11 @@ type effect struct {
 	fallback      int64
 	fix           string // the advice that goes with 'refused' or 'unsupported'
 	ignoreInvalid bool   // only with 'handledBy': an unreadable value is ignored, because earlier versions did not read it
+}
+
+// handledAs is handledBy for a description that begins with one of our settings.
+func handledAs(ours, more string) effect {
+	return effect{handledBy: "`" + ours + "`" + more, counterpart: ours}
 }
 
 func sets(ours string) effect                    { return effect{sets: ours, unit: 1} }
@@ -61,8 +67,8 @@ var zooTable = slices.Concat(zooBasics, zooMembers, zooRequests, zooStorage, zoo
 	tlsKeys("ssl.", "tls.", "ClientX509Util"), tlsKeys("ssl.quorum.", "server_tls.", "QuorumX509Util"), zooTLSKeys, zooMemory(), []zooKey{
 		{"priority.", ownKey, inFileOrFlag, anyTextRule, "0", "not in ZooKeeper", handledBy("`priority=` in the node table")},
 		{"timing.", ownKey, inFileOrFlag, anyTextRule, "", "not in ZooKeeper", handledBy("the same key in `[timing]`")},
-		{"operators", ownKey, inFileOrFlag, anyTextRule, "this machine", "not in ZooKeeper", handledBy("`operators`")},
-		{"accessFile", ownKey, inFileOrFlag, anyTextRule, "", "not in ZooKeeper", handledBy("`access_file`")},
+		{"operators", ownKey, inFileOrFlag, anyTextRule, "this machine", "not in ZooKeeper", handledAs("operators", "")},
+		{"accessFile", ownKey, inFileOrFlag, anyTextRule, "", "not in ZooKeeper", handledAs("access_file", "")},
 		{"replayWatchEvents", ownKey, inFileOrFlag, flagRule, "false", "not in ZooKeeper", sets("replay_watch_events")},
 		{"joinWithoutToken", ownKey, inFileOrFlag, flagRule, "false", "not in ZooKeeper", sets("join_without_token")},
 		{"operatorProof", ownKey, inFileOrFlag, flagRule, "true", "not in ZooKeeper", sets("operator_proof")},
@@ -144,10 +150,10 @@ const (
 )
 
 var zooBasics = []zooKey{
-	{"dataDir", "3.4", inFile, anyTextRule, "", "", handledBy("`data`")},
+	{"dataDir", "3.4", inFile, anyTextRule, "", "", handledAs("data", "")},
 	{"dataLogDir", "3.4", inFile, anyTextRule, "`dataDir`", "", handledBy("the directory of the log")},
-	{"clientPort", "3.4", inFile, numberRule, "", "", handledBy("`client_address`")},
-	{"clientPortAddress", "3.4", inFile, anyTextRule, "all addresses", "", handledBy("`client_address`")},
+	{"clientPort", "3.4", inFile, numberRule, "", "", handledAs("client_address", "")},
+	{"clientPortAddress", "3.4", inFile, anyTextRule, "all addresses", "", handledAs("client_address", "")},
 	{"tickTime", "3.4", inFile, numberRule, "3000", "", setsTime("tick_time")},
 	{"minSessionTimeout", "3.4", inFile, numberRule, "-1", "", setsTime("min_session_timeout").ifBelow(0, 0)},
 	{"maxSessionTimeout", "3.4", inFile, numberRule, "-1", "", setsTime("max_session_timeout").ifBelow(0, 0)},
@@ -156,7 +162,7 @@ var zooBasics = []zooKey{
 		sets("max_connections").ifBelow(0, 0)},
 	{"clientPortListenBacklog", "3.5", inFile, numberRule, "-1", "", needless("the system's limit applies").except("`conf` shows -1")},
 	{"4lw.commands.whitelist", "3.4", inFileOrFlag, anyTextRule, "`srvr`", "FourLetterCommands.isEnabled",
-		handledBy("`four_letter_words`")},
+		handledAs("four_letter_words", "")},
 	{"jute.maxbuffer", "3.4", asFlag, integerRule, "1048575", "BinaryInputArchive",
 		sets("frame_bytes_max").except("requests are limited to this value, but to no less than 1 KiB and no more than 15 MiB; " +
 			"a value above 16 MiB allows longer replies (`read_bytes_max`)")},
@@ -182,11 +188,11 @@ var zooMembers = []zooKey{
 	{"version", "3.5", inFile, anyTextRule, "", "QuorumPeerConfig.parse", needless("the transaction log has the configuration's version")},
 	{"dynamicConfigFile", "3.5", inFile, anyTextRule, "", "", handledBy("more server lines, which the server updates")},
 	{"peerType", "3.4", inFile, roleRule, "participant", "", handledBy("only a warning if the server line differs")},
-	{"standaloneEnabled", "3.5", inFile, flagRule, "true", "", handledBy("`voters_min`: 2, or 1 with `false`")},
+	{"standaloneEnabled", "3.5", inFile, flagRule, "true", "", handledAs("voters_min", ": 2, or 1 with `false`")},
 	{"reconfigEnabled", "3.5", inFile, flagRule, "false", "", sets("reconfig_enabled")},
 	{"quorumListenOnAllIPs", "3.4", inFile, flagRule, "false", "", sets("listen_on_all")},
-	{"initLimit", "3.4", inFile, numberRule, "", "", handledBy("`timing.init_limit`, an upper bound").orIgnoredIfInvalid()},
-	{"syncLimit", "3.4", inFile, numberRule, "", "", handledBy("`timing.sync_limit`, an upper bound").orIgnoredIfInvalid()},
+	{"initLimit", "3.4", inFile, numberRule, "", "", handledAs("timing.init_limit", ", an upper bound").orIgnoredIfInvalid()},
+	{"syncLimit", "3.4", inFile, numberRule, "", "", handledAs("timing.sync_limit", ", an upper bound").orIgnoredIfInvalid()},
 	{"connectToLearnerMasterLimit", "3.6", inFile, numberRule, "`initLimit`", "", needless(ownElection)},
 	{"electionAlg", "3.4", inFile, numberRule, "3", "", needless("there is one algorithm")},
 	{"leaderServes", "3.4", inFileOrFlag, notNoRule, "yes", "Leader.lead", unsupported("the leader serves clients as well", "")},

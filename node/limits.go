@@ -2,6 +2,7 @@ package node
 
 import (
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
+	"github.com/zabkeeper/zabkeeper/internal/system/startlog"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
@@ -31,7 +32,7 @@ func (n *Node) applyMachineLimits() {
 	if limit := resources.FitClients(n.opt.ClientsMax, 1); limit != n.opt.ClientsMax {
 		n.opt.ClientsMax = limit
 		n.log.Info().Int("clients", limit).Int("descriptors", resources.Descriptors()).
-			Msg("the limit of open files (LimitNOFILE, ulimit -n) decides how many clients can connect")
+			Func(startlog.Routine).Msg("the limit of open files (LimitNOFILE, ulimit -n) decides how many clients can connect")
 	}
 }
 
@@ -53,7 +54,7 @@ func (n *Node) limitMemory(memory resources.MemoryLimit) {
 	n.log.Info().Int64("memory_mb", memory.Bytes>>20).Str("source", memory.Source).
 		Int64("tree_mb", o.TreeBytesMax>>20).Int64("watches_mb", o.WatchesBytesMax>>20).
 		Int64("sessions_mb", o.SessionsBytesMax>>20).Int64("unread_mb", o.UnreadBytesMax>>20).
-		Msg("the memory of this machine or container (GOMEMLIMIT) decides the default limits")
+		Func(startlog.Routine).Msg("the memory of this machine or container (GOMEMLIMIT) decides the default limits")
 }
 
 func (n *Node) startsAlone() bool { return len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0 }

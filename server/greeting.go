@@ -3,14 +3,12 @@ package server
 import (
 	"fmt"
 	"io"
-	"slices"
-	"strings"
-	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/internal/system/product"
+	"github.com/zabkeeper/zabkeeper/internal/system/startlog"
 )
 
 // greet prints the server's addresses and data directory for a person at a terminal. It returns a logger that omits the
@@ -24,23 +22,5 @@ func (p *Plan) greet(out io.Writer, log zerolog.Logger) zerolog.Logger {
 		text += fmt.Sprintf("  web page  %s\n", c.Admin.Address)
 	}
 	_, _ = io.WriteString(out, text) // the log's queue accepts everything
-	return log.Hook(new(quietStart))
-}
-
-// routineSteps are the prefixes of the messages that every start logs. --log-level info shows them.
-var routineSteps = []string{"starting", changedSettings, "the memory of this machine", "the limit of open files", "recovered", "election decided",
-	"leadership established", "configuration committed"}
-
-// quietStart drops the routineSteps until the server serves clients for the first time.
-type quietStart struct{ over atomic.Bool }
-
-// Run implements zerolog.Hook.
-func (q *quietStart) Run(line *zerolog.Event, level zerolog.Level, message string) {
-	switch {
-	case level != zerolog.InfoLevel || q.over.Load():
-	case message == "serving clients":
-		q.over.Store(true)
-	case slices.ContainsFunc(routineSteps, func(step string) bool { return strings.HasPrefix(message, step) }):
-		line.Discard()
-	}
+	return log.Hook(new(startlog.Quiet))
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/system/startlog"
 )
 
 // NewLogger returns a logger that writes to out. Unless the settings name a format, it writes text for a
@@ -49,11 +50,9 @@ func logsJSON(l *config.Log, terminal bool) bool {
 	return l.Format == "json" || l.Format == "auto" && !terminal
 }
 
-const changedSettings = "these settings differ from the defaults"
-
 func logChangedSettings(log zerolog.Logger, c *config.Config) {
 	if changed := config.DescribeChanged(c); len(changed) > 0 {
-		log.Info().Str("settings", strings.Join(changed, " ")).Msg(changedSettings)
+		log.Info().Str("settings", strings.Join(changed, " ")).Func(startlog.Routine).Msg("these settings differ from the defaults")
 	}
 }
 

@@ -15,7 +15,8 @@ type ServerStatus struct {
 	Member    bool             `json:"member"`
 	Voter     bool             `json:"voter"`
 	Serving   bool             `json:"serving"`
-	Why       string           `json:"why,omitempty"` // reason for the last election decision or role change
+	Why       string           `json:"why,omitempty"`     // reason for the last election decision or role change
+	Refusal   string           `json:"refusal,omitempty"` // a code for why the cluster gives this server no data
 	Version   string           `json:"version"`
 	Config    string           `json:"config,omitempty"` // version of the configuration, in hexadecimal
 	Members   []string         `json:"members,omitempty"`

@@ -3,7 +3,6 @@ package copies
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/backup"
@@ -53,7 +52,7 @@ func Verify(ctx context.Context, address string, questions []Question, say func(
 	found.Err = errors.Join(err, found.Err)
 	if found.Report == nil && backup.IsState(address) {
 		if state, loss, err := backup.Salvage(address); err == nil { // the first error says what is wrong
-			found.hasLoss = !strings.HasSuffix(loss.String(), "\nlost: nothing")
+			found.hasLoss = !loss.IsNone()
 			examine(&state, address)
 		}
 	}

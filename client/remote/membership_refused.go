@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -20,7 +19,8 @@ func isUpToDate(self *Self) bool {
 
 // isRefused reports whether a server would wait for the data in vain.
 func isRefused(self *Self) bool {
-	return self.Why == memberlist.NotAMember || strings.Contains(self.Why, memberlist.NotInTable)
+	code := refusal.InStatus(self.Refusal, self.Why, self.Number)
+	return code == refusal.NotAMember || code == refusal.NotInTable
 }
 
 // catchUpAsObserver adds a refused server as an observer, and waits until it is up to date. The argument 'named' is a server of

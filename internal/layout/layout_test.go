@@ -254,9 +254,11 @@ var importableEverywhere = []string{
 	"internal/invariant",
 	"internal/protocol/formats",
 	"internal/protocol/leaderport",
+	"internal/protocol/refusal",
 	"internal/protocol/zpath",
 	"internal/reuse",
 	"internal/system/loglimit",
+	"internal/system/startlog",
 }
 
 func allowed(prefixes []string, imported string) bool {

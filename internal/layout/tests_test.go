@@ -9,16 +9,6 @@ import (
 	"testing"
 )
 
-// firstCall returns the function that a body's first statement calls, or "".
-func firstCall(body *ast.BlockStmt) string {
-	if statement, ok := body.List[0].(*ast.ExprStmt); ok {
-		if call, ok := statement.X.(*ast.CallExpr); ok {
-			return types.ExprString(call.Fun)
-		}
-	}
-	return ""
-}
-
 // calls reports whether code calls a function whose name begins with prefix.
 func calls(code ast.Node, prefix string) bool {
 	for n := range ast.Preorder(code) {
@@ -51,16 +41,6 @@ func TestSystemTestsAreMarked(t *testing.T) {
 	for dir, isMarked := range marked {
 		if !isMarked {
 			t.Errorf("%s needs a TestMain that calls longtests.MarkPackage", dir)
-		}
-	}
-}
-
-func TestLongTestsBeginWithTheirMark(t *testing.T) {
-	for _, s := range sources() {
-		for _, f := range testFunctions(s.file) {
-			if calls(f, "longtests.Mark") && firstCall(f.Body) != "longtests.Mark" {
-				t.Errorf("%s: %s must begin with longtests.Mark, or tools/steps.sh does not find it", s.name, f.Name)
-			}
 		}
 	}
 }

@@ -64,6 +64,9 @@ func (l *Loss) Lost(lastAt string) string {
 	return text
 }
 
+// IsNone reports whether every transaction was saved, beyond doubt.
+func (l *Loss) IsNone() bool { return l.Last == l.Saved && !l.Open && l.doubt == "" }
+
 // DamageError says why a server cannot start with its directory, and what Salvage would lose.
 type DamageError struct {
 	Err  error

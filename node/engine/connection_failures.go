@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 	"github.com/zabkeeper/zabkeeper/node/peer"
@@ -31,7 +32,7 @@ func endpointOf(h *peer.Hello) roster.Endpoint {
 // is normal or was already logged.
 func (e *Engine) noteFailure(h *peer.Hello) {
 	message, normal := classify(h.Refused)
-	failure := roster.Failure{Text: h.Refused.Error(), Normal: normal}
+	failure := roster.Failure{Text: h.Refused.Error(), Normal: normal, Code: refusal.CodeFor(h.Refused, uint32(e.opt.Self.ID))}
 	failure.Refusal = errors.Is(h.Refused, peer.ErrHello) || errors.Is(h.Refused, peerlogin.ErrLogin)
 	_, isEncryption := errors.AsType[*peer.EncryptionError](h.Refused)
 	failure.Handshake = isEncryption
@@ -94,7 +95,7 @@ func (e *Engine) problemWith(id zxid.ServerID) (why string) {
 func (e *Engine) Why() string {
 	core := e.replica.Core()
 	if e.Removed() {
-		return roster.NotAMember
+		return refusal.NotAMember.Words(uint32(e.opt.Self.ID))
 	}
 	if why := cmp.Or(e.whyReplaced(), e.whyOutdated()); why != "" {
 		return why
@@ -114,14 +115,26 @@ func (e *Engine) Why() string {
 	if e.opt.Self.ID >= roster.HelperNumbers {
 		return problem
 	}
-	refusal := e.whyRefusing()
+	refusing := e.whyRefusing()
 	if core.Configuration().AwaitsVoters() && core.Serving() {
-		return joinReasons(refusal, e.whyAwaitingVoters(), problem)
+		return joinReasons(refusing, e.whyAwaitingVoters(), problem)
 	}
-	if refusal != "" && core.Serving() {
-		return refusal
+	if refusing != "" && core.Serving() {
+		return refusing
 	}
-	return joinReasons(refusal, e.why, e.whyNotCalling(), problem)
+	return joinReasons(refusing, e.why, e.whyNotCalling(), problem)
+}
+
+// Refusal returns why the cluster gives this server no data, if Why has such a reason. Only the event loop may call it.
+func (e *Engine) Refusal() (code refusal.Code) {
+	if e.Removed() {
+		return refusal.NotAMember
+	}
+	if !e.replica.Core().Serving() {
+		leader, _ := e.replica.Core().Leader()
+		e.members.roster.use(func(r *roster.Roster) { code = r.Refusal(leader) })
+	}
+	return code
 }
 
 // whyAwaitingVoters says why a restored cluster serves no clients yet. Only its leader knows which servers are missing.

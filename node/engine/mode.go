@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/zabkeeper/zabkeeper/internal/system/startlog"
 	"github.com/zabkeeper/zabkeeper/node/internal/serving"
 	"github.com/zabkeeper/zabkeeper/node/internal/state"
 	"github.com/zabkeeper/zabkeeper/zab"
@@ -34,7 +35,7 @@ func (e *Engine) changeMode(mode state.Mode) {
 	}
 	if mode == state.ReadWrite && e.servingUnlogged {
 		e.servingUnlogged = false
-		e.opt.Log.Info().Stringer("zxid", e.state.Applied()).Msg(eventLogging[zab.ServingStarted].text)
+		e.opt.Log.Info().Stringer("zxid", e.state.Applied()).Func(startlog.Last).Msg(eventLogging[zab.ServingStarted].text)
 	}
 	if servesCopy(mode) {
 		e.opt.Log.Warn().Str("why", e.replica.State().Tree.Mirror().Waits()).Msg("this cluster is not in charge of its tree")

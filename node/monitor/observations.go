@@ -3,7 +3,6 @@ package monitor
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
@@ -47,8 +46,7 @@ func (m *Monitor) observe(asker *clients.Conn) observations {
 			found.add(diagnosis.RenewalRejected, "it keeps its old certificate between servers: %s", c.Rejected)
 		}
 		if c.Due {
-			fact, _, _ := strings.Cut(c.String(), "; ") // the rest is advice
-			found.add(diagnosis.CertificateExpires, "%s", fact)
+			found.add(diagnosis.CertificateExpires, "%s", c.Fact())
 		}
 	}
 	found = append(found, m.reload().Observations()...)

@@ -27,7 +27,7 @@
 // connection is closed with a warning; no frame is skipped.
 //
 //	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof, progress,
-//	              votes as of, realms, flags, release (since 0.17.0), protections (since 0.18.0)]
+//	              votes as of, realms, flags, release (since 0.17.0), protections (since 0.18.0), refusal's code]
 //	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [servers heard from...]]
 //	heartbeat    the same, and since 0.4.0: sent, echo, priority; since 0.7.0: sync time
 //	question     [32, number, bytes] on server_port, since 0.4.0; the reply is [33, number, bytes]

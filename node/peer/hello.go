@@ -104,11 +104,14 @@ type Hello struct {
 	// Earlier releases do not set it, and dial the caller instead.
 	awaitsReturn bool
 	// refusal is the reason why the other server refuses this one.
-	refusal string
+	refusal     string
+	refusalCode refusal.Code
+	// lacksCode is set if the hello has ended before that code.
+	lacksCode bool
 }
 
 // appendHello encodes [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row,
-// proof, progress, votes as of, realms, flags, release, protections].
+// proof, progress, votes as of, realms, flags, release, protections, refusal's code].
 func appendHello(dst []byte, h *Hello) []byte {
 	e := newEncoder(dst)
 	var flags uint64
@@ -121,7 +124,7 @@ func appendHello(dst []byte, h *Hello) []byte {
 	if h.Removed {
 		flags |= flagRemoved
 	}
-	e.array(18)
+	e.array(19)
 	e.uint(helloMagic)
 	e.uint(h.Version)
 	e.bin(h.Cluster[:])
@@ -140,6 +143,7 @@ func appendHello(dst []byte, h *Hello) []byte {
 	e.uint(flags)
 	e.bin([]byte(h.Release))
 	e.uint(uint64(h.Protections))
+	e.bin([]byte(h.refusalCode))
 	return e.b
 }
 
@@ -192,7 +196,11 @@ func decodeHello(p []byte) (Hello, error) {
 	}
 	if n > 17 {
 		h.Protections = protection.Set(d.uint(255))
-		d.skip(n - 18)
+	}
+	h.lacksCode = n <= 18
+	if n > 18 {
+		h.refusalCode = refusal.Code(d.bin())
+		d.skip(n - 19)
 	}
 	d.end()
 	return h, d.err
@@ -237,6 +245,7 @@ func (t *Transport) hello(p port, refused error) *Hello {
 func (t *Transport) replyTo(h *Hello, p port, refused error) *Hello {
 	own := t.hello(p, refused)
 	own.awaitsReturn = h.CallsOnly
+	own.refusalCode = refusal.CodeFor(refused, uint32(h.Server))
 	if h.ReachedAt != "" {
 		own.TableText = withHost(own.TableText, h.Server, h.ReachedAt)
 	}
@@ -262,7 +271,7 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 	h.Dialled = want != 0
 	switch {
 	case h.refusal != "":
-		return false, refusal.By(uint32(h.Server), h.refusal)
+		return false, t.refusalIn(h)
 	case h.port != p:
 		return false, refusal.Errorf("a connection for %v reached %v; compare the node tables", h.port, p)
 	case want != 0 && h.Server != want:
@@ -285,6 +294,15 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 		err = &refusal.Error{Reason: err}
 	}
 	return replace, err
+}
+
+// refusalIn returns why the sender of a hello has refused this server.
+func (t *Transport) refusalIn(h *Hello) error {
+	self := uint32(t.opt.Self)
+	if h.lacksCode {
+		h.refusalCode = refusal.InWords(h.refusal, self)
+	}
+	return refusal.By(uint32(h.Server), refusal.New(self, h.refusalCode, h.refusal))
 }
 
 // UnsureError is returned by Options.Greet to refuse a server for now. It may be accepted after it has

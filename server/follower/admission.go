@@ -10,8 +10,10 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 	"github.com/zabkeeper/zabkeeper/node/replica"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // pollEvery is how often a starting follower looks for a leader.
@@ -20,22 +22,20 @@ const pollEvery = 50 * time.Millisecond
 // findLeaderTimeout is how long a follower may look for the leader before it fails and says why it has found none.
 const findLeaderTimeout = time.Minute
 
-// A follower's status reports a refusal only as text. These substrings identify the kind of refusal.
-const (
-	tokenRefusal       = "is not a member and has no token"
-	certificateRefusal = "certificate"
-)
+// certificateRefusal is in the texts with which crypto/tls refuses a certificate on either side. A remote alert has no type.
+const certificateRefusal = "certificate"
 
 // admission describes how a Follower waits for a leader that accepts it.
 type admission struct {
 	granted   func() bool
-	whenSlow  func() error  // called once after reachTimeout; an error ends the wait
-	whenLate  func() error  // called once if the wait takes longer than an election; an error ends the wait
-	why       func() string // why a connection has failed; "" if unknown
-	warn      func(string)  // tells the user of a problem that does not end the wait
-	address   string        // the follower's own, for which its certificate may be valid
-	uninvited error         // why the follower has no invitation; some clusters require none
-	hasToken  bool          // the user has given it a token
+	whenSlow  func() error        // called once after reachTimeout; an error ends the wait
+	whenLate  func() error        // called once if the wait takes longer than an election; an error ends the wait
+	why       func() string       // why a connection has failed; "" if unknown
+	refusal   func() refusal.Code // the code of that reason
+	warn      func(string)        // tells the user of a problem that does not end the wait
+	address   string              // the follower's own, for which its certificate may be valid
+	uninvited error               // why the follower has no invitation; some clusters require none
+	hasToken  bool                // the user has given it a token
 }
 
 // await returns nil once a leader has admitted the follower.
@@ -65,13 +65,13 @@ func (a admission) await(ctx context.Context) error {
 				return err
 			}
 		}
-		why := a.why()
+		why, code := a.why(), a.refusal()
 		switch {
-		case strings.Contains(why, tokenRefusal) && a.uninvited != nil:
+		case code == refusal.NoToken && a.uninvited != nil:
 			return fmt.Errorf("this command could not invite its follower: %w", a.uninvited)
-		case strings.Contains(why, replica.ErrToken.Error()) && a.hasToken:
+		case code == refusal.BadToken && a.hasToken:
 			return replica.ErrToken
-		case strings.Contains(why, tokenRefusal), strings.Contains(why, peerlogin.ErrLogin.Error()):
+		case code == refusal.NoToken, strings.Contains(why, peerlogin.ErrLogin.Error()):
 			return fmt.Errorf("this command cannot follow the cluster: %s", why)
 		case waited >= findLeaderTimeout:
 			return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", a.advise(why))
@@ -107,12 +107,12 @@ func (a admission) advise(why string) string {
 }
 
 // whyNotAdmitted asks the follower in this process why its connections fail.
-func whyNotAdmitted(ctx context.Context, self client.Dialer) string {
+func whyNotAdmitted(ctx context.Context, self client.Dialer) *wire.ServerStatus {
 	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
 	defer cancel()
 	status, err := client.Status(ctx, self, remote.ThisProcess)
 	if err != nil {
-		return "it does not answer"
+		return &wire.ServerStatus{Why: "it does not answer"}
 	}
-	return status.Why
+	return status
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
@@ -98,7 +99,8 @@ func (f *Follower) admission(ctx context.Context, o *node.Options, warnings io.W
 		granted:   f.Admitted,
 		whenSlow:  func() error { return checkReach(ctx, f.contact.Cluster, o) },
 		whenLate:  whenLate,
-		why:       func() string { return whyNotAdmitted(ctx, f.DialInternal) },
+		why:       func() string { return whyNotAdmitted(ctx, f.DialInternal).Why },
+		refusal:   func() refusal.Code { return refusal.Code(whyNotAdmitted(ctx, f.DialInternal).Refusal) },
 		warn:      func(text string) { _, _ = fmt.Fprintln(warnings, "warning:", wording.PrintableLine(text)) },
 		address:   o.Own().ServerAddress,
 		uninvited: uninvited,

@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/peerlogin"
 	"github.com/zabkeeper/zabkeeper/node"
 	"github.com/zabkeeper/zabkeeper/node/engine"
@@ -25,6 +26,7 @@ func neverAdmitted(why string) admission {
 		whenSlow:  func() error { return nil },
 		whenLate:  func() error { return nil },
 		why:       func() string { return why },
+		refusal:   func() refusal.Code { return refusal.InWords(why, 7) },
 		warn:      func(string) {},
 		address:   "10.0.0.4:3888",
 		uninvited: errors.New("permission denied"),
@@ -116,9 +118,9 @@ func TestFollowerIsAskedWhyItIsNotAdmitted(t *testing.T) {
 	follower := clienttest.New()
 	t.Cleanup(follower.Close)
 	follower.Word("self", `{"why":"bad certificate"}`)
-	require.Equal(t, "bad certificate", whyNotAdmitted(t.Context(), follower.Dial))
+	require.Equal(t, "bad certificate", whyNotAdmitted(t.Context(), follower.Dial).Why)
 	follower.Word("self", "no status")
-	require.Equal(t, "it does not answer", whyNotAdmitted(t.Context(), follower.Dial))
+	require.Equal(t, "it does not answer", whyNotAdmitted(t.Context(), follower.Dial).Why)
 }
 
 func listenLoopback(t *testing.T) net.Listener {

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/backup"
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -70,8 +71,9 @@ func newBackupListCommand(env *cluster.Environment) *cobra.Command {
 	var output console.Format
 	var ageMax time.Duration
 	c := &cobra.Command{
-		Use:   "list FOLDER",
-		Short: "List the backups in a folder, the newest first",
+		Use:         "list FOLDER",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "List the backups in a folder, the newest first",
 		Long: `List the backups in a folder, the newest first. A backup has every write that was
 acknowledged before the time in the column CURRENT AS OF. With --max-age, the exit status
 is 1 unless a backup is that current, so that you can alert on it.`,
@@ -153,8 +155,9 @@ var kindNames = map[wire.NodeKind]string{wire.NodePersistent: "persistent", wire
 func newBackupShowCommand(env *cluster.Environment) *cobra.Command {
 	var at, root string
 	c := &cobra.Command{
-		Use:   "show BACKUP",
-		Short: "Print what is in a backup, or in a data directory, as JSON",
+		Use:         "show BACKUP",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Print what is in a backup, or in a data directory, as JSON",
 		Long: `Print every znode with all its numbers, a line each and parents first. With the data
 directory of a server it is the state as of the last transaction in its log; the server
 may be running. 'zabkeeper history' prints the transactions themselves. With --at, it is an

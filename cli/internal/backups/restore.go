@@ -45,8 +45,9 @@ type restorer struct {
 func newBackupRestoreCommand(env *cluster.Environment) *cobra.Command {
 	r := restorer{env: env}
 	c := &cobra.Command{
-		Use:   "restore BACKUP [HOST:PORT[,HOST:PORT...]]",
-		Short: "Make a backup the content of a cluster",
+		Use:         "restore BACKUP [HOST:PORT[,HOST:PORT...]]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Make a backup the content of a cluster",
 		Long: `Make the content of a backup that of a cluster, znodes with all their numbers. The
 cluster has to be empty, or --replace deletes what it has.
 

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/backup"
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
@@ -53,9 +54,10 @@ type undoer struct {
 func UndoCommand(env *cluster.Environment) *cobra.Command {
 	u := &undoer{env: env}
 	c := &cobra.Command{
-		Use:   "undo PATH [BACKUP]",
-		Short: "Take back the last change of a znode, or a deleteall",
-		Long:  undoHelp,
+		Use:         "undo PATH [BACKUP]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Take back the last change of a znode, or a deleteall",
+		Long:        undoHelp,
 		Example: `  zabkeeper undo /app/config
   zabkeeper undo --yes /app /backups`,
 		Args: checkUndoArguments,

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/backup/copies"
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 )
@@ -28,8 +29,9 @@ type verifier struct {
 func newBackupVerifyCommand(env *cluster.Environment) *cobra.Command {
 	v := verifier{env: env}
 	c := &cobra.Command{
-		Use:   "verify BACKUP",
-		Short: "Read a backup, or a data directory, to its end",
+		Use:         "verify BACKUP",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Read a backup, or a data directory, to its end",
 		Long: `Read a backup, or a data directory, to its end. The exit status is 1 if it is damaged.
 
 Of a folder, only the newest backup is read, and the output names it.

@@ -22,8 +22,9 @@ func newChatCommand(env *cluster.Environment) *cobra.Command {
 	var sessionTimeout time.Duration
 	var acl aclFlag
 	cmd := &cobra.Command{
-		Use:   "chat [--room ROOM] [--name NAME] [HOST:PORT[,HOST:PORT...][/CHROOT]]",
-		Short: "Chat in a room that survives the failure of servers",
+		Use:         "chat [--room ROOM] [--name NAME] [HOST:PORT[,HOST:PORT...][/CHROOT]]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Chat in a room that survives the failure of servers",
 		Long: `Enter a chat room. You first see its whole history. All participants see the same
 messages in the same order, each once, even if servers fail.
 

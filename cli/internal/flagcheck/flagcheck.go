@@ -19,17 +19,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 )
 
-const skipAnnotation = "skips-flag-check"
-
 // Skip turns the check off for a command whose line another process has already checked.
-func Skip(c *cobra.Command) { c.Annotations = map[string]string{skipAnnotation: "true"} }
+func Skip(c *cobra.Command) { c.Annotations = skipsCheck.Annotations() }
 
 // Command checks a command that cobra is about to run. The argument 'words' is the whole command line. The function
 // isShellCommand is needed to find where the flags of 'zabkeeper cli' end.
 func Command(c *cobra.Command, words []string, isShellCommand func(string) bool) Findings {
 	onlyExplains := !c.HasParent() || c.Name() == "help" || c.Name() == cobra.ShellCompRequestCmd
 	isRefused := c.ValidateFlagGroups() != nil
-	if onlyExplains || isRefused || c.Annotations[skipAnnotation] != "" {
+	if onlyExplains || isRefused || skipsCheck.Of(c) {
 		return nil
 	}
 	l := &Line{command: strings.TrimPrefix(c.CommandPath(), c.Root().Name()+" "), rules: rulesOf(c), flags: c.Flags()}

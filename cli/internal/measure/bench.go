@@ -23,8 +23,9 @@ func newBenchCommand(env *cluster.Environment) *cobra.Command {
 	var workload string
 	var format console.Format
 	cmd := &cobra.Command{
-		Use:   "bench [HOST:PORT[,HOST:PORT...][/PARENT]]",
-		Short: "Measure servers under load",
+		Use:         "bench [HOST:PORT[,HOST:PORT...][/PARENT]]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Measure servers under load",
 		Long: `Put load on zabkeeper or ZooKeeper servers, and report operations per second,
 latencies and, with --pids, the resources that the servers used. Workloads:
 

@@ -21,8 +21,9 @@ import (
 func newFaultCommand(env *cluster.Environment) *cobra.Command {
 	var mode string
 	cmd := &cobra.Command{
-		Use:   "fault [HOST:PORT | NUMBER] [FAULTS]",
-		Short: "Slow down or cut off a server on purpose, for tests",
+		Use:         "fault [HOST:PORT | NUMBER] [FAULTS]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Slow down or cut off a server on purpose, for tests",
 		Long: `Show or change the faults of a server that was started with --faults:
 
   propose:10s       delay proposals, and writes on their way to the leader

@@ -33,8 +33,9 @@ type simulation struct {
 func newSimulateCommand(env *cluster.Environment) *cobra.Command {
 	var s simulation
 	c := &cobra.Command{
-		Use:   "simulate",
-		Short: "Simulate whole clusters with faults, and check every invariant",
+		Use:         "simulate",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Simulate whole clusters with faults, and check every invariant",
 		Long: `Run whole clusters in one process: real replicas, logs and snapshots on simulated
 disks, networks and clocks. The seed and the mode determine everything that happens.
 

@@ -40,8 +40,9 @@ type differ struct {
 func newDiffCommand(env *cluster.Environment) *cobra.Command {
 	d := &differ{env: env}
 	c := &cobra.Command{
-		Use:   "diff FIRST SECOND",
-		Short: "Compare the data of two clusters, or of a cluster and a file",
+		Use:         "diff FIRST SECOND",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Compare the data of two clusters, or of a cluster and a file",
 		Long: `Compare the data and ACLs of two trees, znode by znode. Values may be secret, so they
 are shown only on a terminal, or with --values.
 

@@ -52,8 +52,9 @@ func newImportCommand(env *cluster.Environment) *cobra.Command {
 	var from migration.Files
 	var sourceLogins []string
 	c := &cobra.Command{
-		Use:   "import [DIRECTORY | OLD:PORT | FILE] [HOST:PORT[,HOST:PORT...]][/PATH]",
-		Short: "Import ZooKeeper's files, a running server's tree, or an export",
+		Use:         "import [DIRECTORY | OLD:PORT | FILE] [HOST:PORT[,HOST:PORT...]][/PATH]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Import ZooKeeper's files, a running server's tree, or an export",
 		Long: `With a DIRECTORY, import the data directory of a stopped ZooKeeper server into an empty
 cluster: znodes with their zxids, versions and times, ACLs, and sessions with their
 ephemeral znodes. Clients reconnect with their sessions and continue. Use the directory of

@@ -26,8 +26,9 @@ func newFollowCommand(env *cluster.Environment) *cobra.Command {
 	var forward forwardFlags
 	var hide, feed bool
 	c := &cobra.Command{
-		Use:   "follow OLD:PORT[,OLD:PORT...] [HOST:PORT[,HOST:PORT...]]",
-		Short: "Copy a live ZooKeeper ensemble, and keep the copy up to date",
+		Use:         "follow OLD:PORT[,OLD:PORT...] [HOST:PORT[,HOST:PORT...]]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Copy a live ZooKeeper ensemble, and keep the copy up to date",
 		Long: `Copy a ZooKeeper ensemble to an empty zabkeeper cluster, and keep the copy up to date
 until this command ends or the copy takes over. The next run continues where the last one
 stopped. Clients can read the copy, but not write to it. This command joins the ensemble as
@@ -131,8 +132,9 @@ func newMigrateCommand(env *cluster.Environment) *cobra.Command {
 	var finish string
 	var dryRun, stopped bool
 	c := &cobra.Command{
-		Use:   "migrate OLD:PORT[,OLD:PORT...] [HOST:PORT[,HOST:PORT...]]",
-		Short: "Move the clients of a live ZooKeeper ensemble to a new cluster",
+		Use:         "migrate OLD:PORT[,OLD:PORT...] [HOST:PORT[,HOST:PORT...]]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Move the clients of a live ZooKeeper ensemble to a new cluster",
 		Long: `Copy a ZooKeeper ensemble to an empty zabkeeper cluster while clients write. When the
 copy is up to date, end the ensemble and let the new cluster take over. Znodes keep their
 zxids, versions and times. Clients keep their sessions, ephemeral znodes and locks, if

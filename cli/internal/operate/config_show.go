@@ -19,8 +19,9 @@ import (
 func ConfigShow(env *cluster.Environment) *cobra.Command {
 	var output console.Format
 	c := &cobra.Command{
-		Use:   "show [HOST:PORT[,HOST:PORT...]]",
-		Short: "Print the settings in force on each server, and mark the differences",
+		Use:         "show [HOST:PORT[,HOST:PORT...]]",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Print the settings in force on each server, and mark the differences",
 		Long: `Print the settings with which the members of a cluster run, including what reloads have
 applied. Those that differ come last, with a line for each value. The servers compare
 passwords and other secrets among themselves, and report only whether they differ.

@@ -57,9 +57,10 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 	h := &history{env: env}
 	var given historyFlags
 	c := &cobra.Command{
-		Use:   "history [DATA_DIR]",
-		Short: "Show who changed a znode, or print a server's log",
-		Long:  historyHelp,
+		Use:         "history [DATA_DIR]",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Show who changed a znode, or print a server's log",
+		Long:        historyHelp,
 		Example: `  zabkeeper history --path /app/config --since 15m
   zabkeeper history /var/lib/zabkeeper --session 0x100000004`,
 		Args: cobra.MaximumNArgs(1),

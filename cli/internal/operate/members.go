@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
@@ -49,8 +50,9 @@ setting operators.`,
 		console.RefuseNegative(c.Flag("timeout"))
 	}
 	add := &cobra.Command{
-		Use:   "add [flags] (HOST:PORT | NUMBER)...",
-		Short: "Turn joined servers into members",
+		Use:         "add [flags] (HOST:PORT | NUMBER)...",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Turn joined servers into members",
 		Long: `Wait until the servers have caught up, and make all of them members in one step. Name
 each server by its client address, or by the number that 'zabkeeper node list' shows.`,
 		Example: "  zabkeeper node add 10.0.0.4:2181\n  zabkeeper node add 10.0.0.4:2181 10.0.0.5:2181\n  zabkeeper node add --observer 10.0.0.6:2181",
@@ -60,21 +62,23 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 	add.Flags().BoolVar(&f.observer, "observer", false, "add them as observers, which have no vote")
 	addTimeoutFlag(add)
 	remove := &cobra.Command{
-		Use:     "remove [flags] (NUMBER | HOST:PORT)...",
-		Short:   "Remove servers from the cluster",
-		Example: "  zabkeeper node remove --server 10.0.0.1:2181 4\n  zabkeeper node remove 4 5",
-		Args:    cobra.MinimumNArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return f.remove(cmd.Context(), env, args) },
+		Use:         "remove [flags] (NUMBER | HOST:PORT)...",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Remove servers from the cluster",
+		Example:     "  zabkeeper node remove --server 10.0.0.1:2181 4\n  zabkeeper node remove 4 5",
+		Args:        cobra.MinimumNArgs(1),
+		RunE:        func(cmd *cobra.Command, args []string) error { return f.remove(cmd.Context(), env, args) },
 	}
 	addTimeoutFlag(remove)
 	replace := f.newReplaceCommand(env)
 	addTimeoutFlag(replace)
 	list := &cobra.Command{
-		Use:     "list [flags]",
-		Short:   "List the members, and joined servers that are not members yet",
-		Example: "  zabkeeper node list --server 10.0.0.1:2181",
-		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context(), env) },
+		Use:         "list [flags]",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "List the members, and joined servers that are not members yet",
+		Example:     "  zabkeeper node list --server 10.0.0.1:2181",
+		Args:        cobra.NoArgs,
+		RunE:        func(cmd *cobra.Command, _ []string) error { return f.list(cmd.Context(), env) },
 	}
 	format := f.newFormatCommand(env)
 	addTimeoutFlag(format)
@@ -88,8 +92,9 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 
 func (f *memberFlags) newReplaceCommand(env *cluster.Environment) *cobra.Command {
 	return &cobra.Command{
-		Use:   "replace [flags] HOST:PORT|NUMBER",
-		Short: "Give the place of a lost member to a new server",
+		Use:         "replace [flags] HOST:PORT|NUMBER",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Give the place of a lost member to a new server",
 		Long: `Start the new server with the number of the lost one and an empty data directory. Then
 name its client address here, and a running server with --server. The command gives the
 member its new address, and waits until the new server has all data and votes. No other

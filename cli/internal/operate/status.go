@@ -26,8 +26,9 @@ func newStatusCommand(env *cluster.Environment) *cobra.Command {
 	var watch, local, forGood bool
 	var mayStop []string
 	cmd := &cobra.Command{
-		Use:   "status [HOST:PORT[,HOST:PORT...]]...",
-		Short: "Show each server's role, epoch and last transaction, and who leads",
+		Use:         "status [HOST:PORT[,HOST:PORT...]]...",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Show each server's role, epoch and last transaction, and who leads",
 		Long: `Ask every server for its state. If you name some servers of a cluster, the
 command finds the others. If you name none, it begins with the server on this
 machine. With --nodes it asks those of the node table. Through a forwarded port, the

@@ -50,10 +50,11 @@ func (t *topCommand) configure(c *cobra.Command, text func(*top.Answer) string) 
 func newOwnerCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpOwner}}
 	return t.configure(&cobra.Command{
-		Use:     "owner PATH|SESSION [HOST:PORT]",
-		Short:   "Show the client that owns an ephemeral znode or a session",
-		Long:    "Show the address and the identities of the client that owns an ephemeral znode or a\nsession, whichever server it is connected to.",
-		Example: "  zabkeeper top owner /locks/job/lock-0000000007\n  zabkeeper top owner 0x100000004",
+		Use:         "owner PATH|SESSION [HOST:PORT]",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Show the client that owns an ephemeral znode or a session",
+		Long:        "Show the address and the identities of the client that owns an ephemeral znode or a\nsession, whichever server it is connected to.",
+		Example:     "  zabkeeper top owner /locks/job/lock-0000000007\n  zabkeeper top owner 0x100000004",
 	}, func(answer *top.Answer) string {
 		o := answer.Owner
 		return fmt.Sprintf("session %s: %s\nIts timeout is %v, and it has %s.", o.Session, cluster.OwnerText(o),
@@ -64,8 +65,9 @@ func newOwnerCommand(env *cluster.Environment) *cobra.Command {
 func newEndCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpEnd}}
 	return t.configure(&cobra.Command{
-		Use:   "end SESSION|ADDRESS|IDENTITY [HOST:PORT]",
-		Short: "End a session, or all sessions of an address or identity",
+		Use:         "end SESSION|ADDRESS|IDENTITY [HOST:PORT]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "End a session, or all sessions of an address or identity",
 		Long: `End a session, or all sessions of an address, a network or an identity. Their watches and
 ephemeral znodes are removed, and their clients are told that the sessions have expired.
 
@@ -81,8 +83,9 @@ func newSlowCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpSlow}}
 	var duration time.Duration
 	c := t.configure(&cobra.Command{
-		Use:   "slow ADDRESS|IDENTITY [HOST:PORT]",
-		Short: "Slow the clients of an address or identity for a time",
+		Use:         "slow ADDRESS|IDENTITY [HOST:PORT]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Slow the clients of an address or identity for a time",
 		Long: `Make the requests and new sessions of an address, a network or an identity wait. At each
 server, all its clients together get --rate requests a second. No request fails, no session
 expires, and no lock is lost: each connection gets at least five answers within its session's
@@ -116,10 +119,11 @@ Exit status: 0 if it is in force at all servers, 1 if not.`,
 func newReleaseCommand(env *cluster.Environment) *cobra.Command {
 	t := &topCommand{env: env, request: top.Request{Op: top.OpRelease}}
 	return t.configure(&cobra.Command{
-		Use:     "release ADDRESS|IDENTITY [HOST:PORT]",
-		Short:   "Stop slowing an address or identity",
-		Long:    "Stop slowing an address, a network or an identity. Name it as 'zabkeeper top' lists it.",
-		Example: "  zabkeeper top release 10.0.0.7",
+		Use:         "release ADDRESS|IDENTITY [HOST:PORT]",
+		Annotations: flagcheck.NamesGuess.Annotations(),
+		Short:       "Stop slowing an address or identity",
+		Long:        "Stop slowing an address, a network or an identity. Name it as 'zabkeeper top' lists it.",
+		Example:     "  zabkeeper top release 10.0.0.7",
 	}, func(answer *top.Answer) string {
 		return fmt.Sprintf("Released %s at %s.", wording.PrintableLine(t.request.Target), console.Plural(answer.Count, "server"))
 	})

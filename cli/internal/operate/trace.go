@@ -39,9 +39,10 @@ func newTraceCommand(env *cluster.Environment) *cobra.Command {
 	t := &tracer{out: traceOutput{env: env}}
 	var nodes string
 	cmd := &cobra.Command{
-		Use:   "trace [HOST:PORT[,HOST:PORT...]]...",
-		Short: "Show elections, proposals and commits as the servers send them",
-		Long:  traceHelp,
+		Use:         "trace [HOST:PORT[,HOST:PORT...]]...",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Show elections, proposals and commits as the servers send them",
+		Long:        traceHelp,
 		Example: `  zabkeeper trace
   zabkeeper trace --nodes nodes.txt
   zabkeeper trace 10.0.0.1:2181 -o json`,

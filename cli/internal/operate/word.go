@@ -24,8 +24,9 @@ var Words = wire.PlainWords()
 
 func newWordCommand(env *cluster.Environment) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "word WORD [HOST:PORT[,HOST:PORT...]]",
-		Short: "Send one of ZooKeeper's four-letter words, such as mntr",
+		Use:         "word WORD [HOST:PORT[,HOST:PORT...]]",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Send one of ZooKeeper's four-letter words, such as mntr",
 		Long: `Send a four-letter word to each of the servers, and print their answers:
 ` + strings.Join(Words, " ") + `
 

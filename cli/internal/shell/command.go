@@ -30,6 +30,8 @@ type command struct {
 	minArgs, maxArgs int
 	paths            int  // how many of the first arguments are paths
 	restOfLine       bool // the last argument is the rest of the line, with its spaces and quotation marks
+	takesData        bool // the argument after the path is a znode's data
+	runsJob          bool // the arguments after the path are a program to run
 	offline          bool // works without a session
 	mutates          bool // writes, so it must not be repeated if its outcome is unknown
 	readsAhead       bool // a script may run it before its turn, so it must not use the shell's state; see plainRead
@@ -108,8 +110,6 @@ func (c *command) withUsage(err error) error {
 	return &usageError{fmt.Sprintf("%v (usage: %s)", err, c.usage())}
 }
 
-func (c *command) takesData() bool { return strings.Contains(c.args, "DATA") }
-
 func asksForHelp(word string) bool { return word == "-h" || word == "-help" || word == "--help" }
 
 // dashAdvice is for a value that was taken for a flag, or the reverse.
@@ -122,10 +122,10 @@ func (c *command) flagMistake(err error, flags *pflag.FlagSet) error {
 	if habit != "" {
 		return fmt.Errorf("%w%s", err, habit)
 	}
-	if followsPath := flags.NArg() == 1; followsPath && c.takesData() || c.restOfLine {
+	if followsPath := flags.NArg() == 1; followsPath && c.takesData || c.restOfLine {
 		return fmt.Errorf("%w; %s", err, dashAdvice)
 	}
-	if followsCommand := flags.NArg() > c.paths; followsCommand && strings.Contains(c.args, "-- COMMAND") {
+	if followsCommand := flags.NArg() > c.paths; followsCommand && c.runsJob {
 		return fmt.Errorf("%w; if it is meant for %s, put -- before that command", err, flags.Arg(c.paths))
 	}
 	return err
@@ -154,7 +154,7 @@ func (c *command) parse(words []string) (*input, error) {
 		c.flags(set)
 		err := set.Parse(protectNumbers(c.withDoubleDashes(words)))
 		if errors.Is(err, pflag.ErrHelp) {
-			if !c.takesData() || slices.ContainsFunc(words, asksForHelp) {
+			if !c.takesData || slices.ContainsFunc(words, asksForHelp) {
 				return nil, errHelp
 			}
 			err = errors.New("unknown flag that begins with -h")
@@ -205,7 +205,7 @@ func (c *command) newInput(args []string, flags *pflag.FlagSet) (*input, error) 
 
 // adviceOnExtraArguments returns the end of the error about too many arguments, or "".
 func (c *command) adviceOnExtraArguments(extra []string) (advice string) {
-	if c.takesData() {
+	if c.takesData {
 		advice = "; put DATA with spaces between quotation marks"
 	}
 	switch {

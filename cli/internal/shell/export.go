@@ -30,8 +30,9 @@ type exporter struct {
 func newExportCommand(env *cluster.Environment) *cobra.Command {
 	e := &exporter{env: env}
 	cmd := &cobra.Command{
-		Use:   "export [HOST:PORT[,HOST:PORT...]][/PATH]",
-		Short: "Write a subtree to standard output, as JSON",
+		Use:         "export [HOST:PORT[,HOST:PORT...]][/PATH]",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Write a subtree to standard output, as JSON",
 		Long: `Write the data, ACLs and sequence counters of a subtree as JSON, one znode per line,
 parents first. The paths are relative to PATH. The first line records PATH, and
 'zabkeeper import' refuses such a file unless it is given a path too.

@@ -10,7 +10,7 @@ import (
 // checkQuotes refuses a DATA argument that would lose quotation marks that were probably meant as part of it, as in
 // "{"a": 1}". The prompt and the link zkCli.sh only warn. The argument 'line' is the text that follows the command's name.
 func (sh *shell) checkQuotes(c *command, line string) error {
-	if !c.takesData() || !strings.ContainsAny(line, `'"`) {
+	if !c.takesData || !strings.ContainsAny(line, `'"`) {
 		return nil
 	}
 	var words []string

@@ -12,8 +12,8 @@ import (
 
 func putCommand() *command {
 	return &command{
-		name:     "put",
-		args:     "PATH [DATA]",
+		name: "put",
+		args: "PATH [DATA]", takesData: true,
 		short:    "Create a znode, or replace its data",
 		examples: []string{"/app/workers 8", "-p /app/config --file config.json"},
 		long: dataHelp + "\nAn existing znode keeps its ACL and its children. Other clients may create or\n" +

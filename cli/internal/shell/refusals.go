@@ -96,7 +96,7 @@ func (c *command) emptyName(in *input) error {
 // emptyArgument returns an error for an empty argument that is not data.
 func (c *command) emptyArgument(in *input) error {
 	for i, arg := range in.typedArgs {
-		if isData := c.restOfLine || c.takesData() && i == c.paths; arg == "" && !isData {
+		if isData := c.restOfLine || c.takesData && i == c.paths; arg == "" && !isData {
 			return flagcheck.Empty("an argument")
 		}
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 func watchCommand() *command {
-	return &command{name: "watch", args: "PATH [-- COMMAND...]",
+	return &command{name: "watch", args: "PATH [-- COMMAND...]", runsJob: true,
 		short:    "Print every change as it happens, or run a command for each",
 		examples: []string{"/app/config", "-r /members", "/app/config -- ./reload.sh", "--initial --once --max-wait 1m /app/ready"},
 		minArgs:  1, maxArgs: -1, paths: 1, noTimeout: true, topLevel: true, run: runWatch,

@@ -28,7 +28,7 @@ const dataHelp = "If DATA is -, it is read from standard input, except in script
 
 func writeCommands() []*command {
 	return []*command{
-		{name: "create", args: "PATH [DATA] [ACL]", short: "Create a znode",
+		{name: "create", args: "PATH [DATA] [ACL]", takesData: true, short: "Create a znode",
 			examples: []string{"/greeting hello", "-p --if-missing /app/workers 8", "--ttl 5m /maintenance"},
 			minArgs:  1, maxArgs: 3, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runCreate,
 			long: dataHelp + "\nACL is SCHEME:ID:PERMS[,...], such as world:anyone:r. Without it, the znode\n" +
@@ -43,7 +43,7 @@ func writeCommands() []*command {
 				ifMissingFlag(f)
 				fileFlag(f)
 			}},
-		{name: "set", args: "PATH [DATA]", short: "Replace a znode's data",
+		{name: "set", args: "PATH [DATA]", takesData: true, short: "Replace a znode's data",
 			examples: []string{"/greeting hello", "/app/config --file config.json"},
 			minArgs:  1, maxArgs: 2, paths: 1, mutates: true, noTimeout: true, topLevel: true, run: runSet,
 			long: dataHelp,

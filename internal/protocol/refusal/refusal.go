@@ -16,7 +16,7 @@ var ErrHello = errors.New("peer: hello refused")
 type Error struct {
 	// By is the number of the server that has refused this one, if Remote is set.
 	By uint32
-	// Remote is set if the other server has refused this one. Reason then has only the text that it sent.
+	// Remote is set if the other server has refused this one. Reason then has only the code and the text that it sent.
 	Remote bool
 	Reason error
 }
@@ -25,9 +25,7 @@ type Error struct {
 func Errorf(format string, args ...any) error { return &Error{Reason: fmt.Errorf(format, args...)} }
 
 // By returns the refusal that another server has sent.
-func By(server uint32, reason string) error {
-	return &Error{By: server, Remote: true, Reason: errors.New(reason)}
-}
+func By(server uint32, reason error) error { return &Error{By: server, Remote: true, Reason: reason} }
 
 func (e *Error) Error() string { return "peer: hello " + e.summary() }
 

@@ -57,7 +57,7 @@ func TestOldRowAdmitsNobody(t *testing.T) {
 		if err := greetFollower(r, emptied); c.admits {
 			require.NoError(t, err, name)
 		} else {
-			require.ErrorContains(t, err, NotInTable, name)
+			require.ErrorContains(t, err, "is not in this server's node table", name)
 		}
 	}
 }

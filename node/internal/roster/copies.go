@@ -3,8 +3,8 @@ package roster
 import (
 	"cmp"
 	"slices"
-	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -150,11 +150,10 @@ func (r *Roster) checkOlderCopy(c *caller) error {
 	return nil
 }
 
-// RefusedAsCopy reports whether a server of the same cluster has refused this server with an OlderCopyError. It
-// compares texts, because a hello has only the text of a refusal.
-func (r *Roster) RefusedAsCopy(cluster [16]byte, refusal error) bool {
+// RefusedAsCopy reports whether a server of the same cluster has refused this server with an OlderCopyError.
+func (r *Roster) RefusedAsCopy(cluster [16]byte, err error) bool {
 	if r.cluster != noCluster && cluster != r.cluster {
 		return false
 	}
-	return strings.Contains(refusal.Error(), olderCopy(r.opt.Self))
+	return refusal.CodeFor(err, uint32(r.opt.Self)) == refusal.OlderCopy
 }

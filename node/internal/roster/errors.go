@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -66,12 +67,10 @@ type OlderCopyError struct {
 
 func (e *OlderCopyError) Error() string {
 	if e.Had == 0 {
-		return olderCopy(e.Server) + ": the server has run with a newer one"
+		return refusal.OlderCopy.Words(uint32(e.Server)) + ": the server has run with a newer one"
 	}
-	return fmt.Sprintf("%s: the server had acknowledged %s, but has started with %s", olderCopy(e.Server), e.Had, e.Has)
+	return fmt.Sprintf("%s: the server had acknowledged %s, but has started with %s", refusal.OlderCopy.Words(uint32(e.Server)), e.Had, e.Has)
 }
 
-// olderCopy is part of the protocol: the refused server looks for these words, which version 0.3.0 sends too.
-func olderCopy(id zxid.ServerID) string {
-	return fmt.Sprintf("the data directory of server %d was replaced by an older copy", id)
-}
+// Refuses implements refusal.Coded.
+func (e *OlderCopyError) Refuses() (uint32, refusal.Code) { return uint32(e.Server), refusal.OlderCopy }

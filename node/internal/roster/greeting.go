@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
@@ -300,8 +301,8 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 		pass.Incarnation = c.Incarnation
 	case !c.Follows: // the pass is only for elections
 	case listed != nil && len(c.Proof) == 0 && !c.Removed && r.isOverruled(&c.addresses):
-		return nil, fmt.Errorf("server %d%s, except for a row from before its removal; stop it, or add it with 'zabkeeper node add'",
-			c.Server, NotInTable)
+		return nil, refusal.New(uint32(c.Server), refusal.NotInTable,
+			refusal.NotInTable.Words(uint32(c.Server))+", except for a row from before its removal; stop it, or add it with 'zabkeeper node add'")
 	case listed != nil && len(c.Proof) == 0 && !c.Removed:
 		return nil, c.wrongAddress()
 	default:

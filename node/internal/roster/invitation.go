@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/node/addressing"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -112,26 +113,37 @@ func Redeem(h *Hello) []byte {
 }
 
 // ErrToken is returned for an invalid token.
-var ErrToken = errors.New("the token is not valid: another server has used it, it has expired, or it belongs to " +
-	"another cluster; 'zabkeeper node invite' prints a new one")
+var ErrToken = errors.New(refusal.BadToken.Words(0))
 
 // UninvitedError refuses a server that wants to follow without permission. If its Permission is Invited, it may follow
 // once the transaction from Redeem is committed.
 type UninvitedError struct{ Hello *Hello }
 
 func (e *UninvitedError) Error() string {
-	id := e.Hello.Server
+	id, why := e.Refuses()
 	switch {
+	case why == refusal.BadToken:
+		return fmt.Sprintf("server %d is not a member: %v", id, ErrToken)
+	case why == refusal.NotInTable:
+		return why.Words(id) + ": add it and restart this server, or add it with reconfig or 'zabkeeper node add'"
+	case why == refusal.NoToken:
+		return why.Words(id) + "; start it with --join and a token from 'zabkeeper node invite'"
 	case e.Hello.Permission == Invited:
 		return fmt.Sprintf("server %d has a valid token, and may follow as soon as the cluster has stored that", id)
-	case e.Hello.Removed:
-		return fmt.Sprintf("server %d is no longer a member; stop it, or add it with 'zabkeeper node add'", id)
-	case len(e.Hello.Proof) > 0:
-		return fmt.Sprintf("server %d is not a member: %v", id, ErrToken)
-	case e.Hello.TableHash != 0:
-		return fmt.Sprintf("server %d%s: add it and restart this server, or add it with reconfig or 'zabkeeper node add'",
-			id, NotInTable)
 	}
-	return fmt.Sprintf("server %d is not a member and has no token; start it with --join and a token from "+
-		"'zabkeeper node invite'", id)
+	return fmt.Sprintf("server %d is no longer a member; stop it, or add it with 'zabkeeper node add'", id)
+}
+
+// Refuses implements refusal.Coded.
+func (e *UninvitedError) Refuses() (uint32, refusal.Code) {
+	id := uint32(e.Hello.Server)
+	switch {
+	case e.Hello.Permission == Invited, e.Hello.Removed:
+		return id, ""
+	case len(e.Hello.Proof) > 0:
+		return id, refusal.BadToken
+	case e.Hello.TableHash != 0:
+		return id, refusal.NotInTable
+	}
+	return id, refusal.NoToken
 }

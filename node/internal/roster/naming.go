@@ -3,7 +3,6 @@ package roster
 import (
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
@@ -29,9 +28,3 @@ func (r *Roster) Name(future []zab.Member) (isNew bool) {
 func (a *addresses) answersAsNamed(inc zab.Incarnation) bool {
 	return a.named.valid && slices.Contains(a.replies, reply{a.named.dialable, inc})
 }
-
-// By these words in a server's status, 'node add' knows that the server gets no data until it is a member.
-const (
-	NotAMember = memberlist.NotAMember
-	NotInTable = memberlist.NotInTable
-)

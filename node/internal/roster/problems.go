@@ -3,6 +3,7 @@ package roster
 import (
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -22,6 +23,8 @@ type Failure struct {
 	Refusal bool
 	// Explanation says why this server may lack a leader; "" if the failure does not explain that.
 	Explanation string
+	// Code says why the other server has refused this one, if it has.
+	Code refusal.Code
 	// Handshake is set if TLS has failed.
 	Handshake bool
 	// UnknownHost is set if the server's name does not resolve.
@@ -35,10 +38,11 @@ type problem struct {
 	failures           int
 	reported           []string // the texts of the failures that were worth reporting
 	explanation        string
-	handshake          string // why TLS has failed last; "" if it has not
-	unknownHost        string // why the name did not resolve, if that was the last failure
-	fromCluster        bool   // Failure.FromCluster of the last failure
-	sweepsSinceFailure int    // counted only for the problems in Roster.callers
+	code               refusal.Code // of the same failure
+	handshake          string       // why TLS has failed last; "" if it has not
+	unknownHost        string       // why the name did not resolve, if that was the last failure
+	fromCluster        bool         // Failure.FromCluster of the last failure
+	sweepsSinceFailure int          // counted only for the problems in Roster.callers
 }
 
 const (
@@ -69,7 +73,7 @@ func (r *Roster) Failed(at Endpoint, f Failure) (report bool) {
 		return false
 	}
 	if f.Explanation != "" {
-		p.explanation = f.Explanation
+		p.explanation, p.code = f.Explanation, f.Code
 	}
 	if f.Handshake {
 		p.handshake = f.Text
@@ -132,6 +136,16 @@ func (r *Roster) sweepCallers() {
 
 // Problem says why this server cannot connect to another one; "" if it knows no reason.
 func (r *Roster) Problem(id zxid.ServerID) string { return r.find(id).problem.explanation }
+
+// Refusal returns why the given server has refused this one, or else why the lowest-numbered one has that gave a code.
+func (r *Roster) Refusal(preferred zxid.ServerID) refusal.Code {
+	for _, id := range append([]zxid.ServerID{preferred}, r.numbers()...) {
+		if p := &r.find(id).problem; p.code != "" || id == preferred && p.explanation != "" {
+			return p.code
+		}
+	}
+	return ""
+}
 
 // RefusedByCluster reports whether the last dial of a server has failed, although that server answered as a member of
 // an existing cluster.

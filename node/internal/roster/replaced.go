@@ -3,8 +3,8 @@ package roster
 import (
 	"cmp"
 	"fmt"
-	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
 	"github.com/zabkeeper/zabkeeper/zab"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -22,7 +22,7 @@ type ReplacedError struct {
 
 func (e *ReplacedError) Error() string {
 	return fmt.Sprintf("%s, which runs at %s; stop the former one%s, and move its data directory aside before you use it again",
-		replacedBy(e.Server), e.Member, e.where())
+		refusal.Replaced.Words(uint32(e.Server)), e.Member, e.where())
 }
 
 func (e *ReplacedError) where() string {
@@ -32,10 +32,8 @@ func (e *ReplacedError) where() string {
 	return " at " + e.At
 }
 
-// replacedBy is part of the protocol: the refused server looks for these words.
-func replacedBy(id zxid.ServerID) string {
-	return fmt.Sprintf("the vote of server %d has gone to another data directory", id)
-}
+// Refuses implements refusal.Coded.
+func (e *ReplacedError) Refuses() (uint32, refusal.Code) { return uint32(e.Server), refusal.Replaced }
 
 // NoteCommitted tells the roster the zxid of the committed configuration. Call it together with Configure.
 func (r *Roster) NoteCommitted(at zxid.Zxid) { r.committedAt = at }
@@ -77,14 +75,14 @@ func (m *replacedMachine) sweep() {
 // Replaced describes each machine that still runs although it was replaced, in the order of their numbers.
 func (r *Roster) Replaced() (machines []string) {
 	for _, id := range r.numbers() {
-		if refusal := r.servers[id].replaced.refusal; refusal != nil {
-			machines = append(machines, fmt.Sprintf("the former server %d still runs%s", id, refusal.where()))
+		if refused := r.servers[id].replaced.refusal; refused != nil {
+			machines = append(machines, fmt.Sprintf("the former server %d still runs%s", id, refused.where()))
 		}
 	}
 	return machines
 }
 
 // RefusedAsReplaced reports whether a server of this one's cluster has refused it with a ReplacedError.
-func (r *Roster) RefusedAsReplaced(cluster [16]byte, refusal error) bool {
-	return cluster == r.cluster && strings.Contains(refusal.Error(), replacedBy(r.opt.Self))
+func (r *Roster) RefusedAsReplaced(cluster [16]byte, err error) bool {
+	return cluster == r.cluster && refusal.CodeFor(err, uint32(r.opt.Self)) == refusal.Replaced
 }

@@ -25,18 +25,17 @@ func TestSentencesOfTheProtocol(t *testing.T) {
 	const (
 		older    = "the data directory of server 1 was replaced by an older copy"
 		replaced = "the vote of server 1 has gone to another data directory"
-		running  = "this is a copy of the data directory of server 1, which still runs"
 	)
 	r, cfg := runningRoster()
 	require.ErrorContains(t, &OlderCopyError{Server: 1}, older)
 	require.ErrorContains(t, &OlderCopyError{Server: 1, Had: 2, Has: 1}, older)
-	require.True(t, r.RefusedAsCopy(cfg.Cluster, errors.New(older)))
+	require.True(t, r.RefusedAsCopy(cfg.Cluster, &OlderCopyError{Server: 1}))
 
 	require.ErrorContains(t, &ReplacedError{Server: 1}, replaced)
-	require.True(t, r.RefusedAsReplaced(cfg.Cluster, errors.New(replaced)))
+	require.True(t, r.RefusedAsReplaced(cfg.Cluster, &ReplacedError{Server: 1}))
 
-	// Only 0.7.0 sends this one. It keeps refusing that run, which needs no ban.
-	require.False(t, r.RefusedAsCopy(cfg.Cluster, errors.New(running)))
+	require.False(t, r.RefusedAsCopy(cfg.Cluster, &OlderCopyError{Server: 2}), "this server has refused another one")
+	require.False(t, r.RefusedAsCopy(cfg.Cluster, errors.New(older)), "only the transport reads words")
 }
 
 // machine is a process that greets server 1 of runningRoster.

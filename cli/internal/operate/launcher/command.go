@@ -64,9 +64,10 @@ var questions = []struct {
 func Command(survey Survey) *cobra.Command {
 	s := &subject{survey: survey}
 	command := &cobra.Command{
-		Use:    "launcher",
-		Short:  "Answer the questions of run3.sh and kill.sh",
-		Hidden: true,
+		Use:         "launcher",
+		Annotations: flagcheck.OnlyReads.Annotations(),
+		Short:       "Answer the questions of run3.sh and kill.sh",
+		Hidden:      true,
 	}
 	flags := command.PersistentFlags()
 	nodes := flags.String("nodes", "", "node table")

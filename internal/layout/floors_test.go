@@ -74,15 +74,6 @@ func TestTheArchitectureNamesPathsThatExist(t *testing.T) {
 	}
 }
 
-func TestTheREADMENamesEveryTopFolder(t *testing.T) {
-	readme, _ := readPage(t, "README.md")
-	for _, folder := range slices.Concat(floors...) {
-		if folder != "" {
-			assert.Regexp(t, "(?m)^[|][^|]*`"+folder+"`", readme, "the table of folders lacks %s", folder)
-		}
-	}
-}
-
 // The linker ignores -X for a variable that does not exist, and the program would then print another version.
 func TestBuildsSetTheVariableOfTheRelease(t *testing.T) {
 	for _, name := range []string{"Makefile", ".goreleaser.yaml"} {

@@ -43,8 +43,8 @@ func ownArguments(c *cobra.Command) string {
 
 // lenientCommands may go on with an empty or repeated flag, because they change nothing.
 var lenientCommands = []string{
-	"backup list", "backup show", "backup verify", "completion", "diff", "du", "export", "find", "get", "getAcl", "history",
-	"launcher", "listquota", "ls", "node list", "read", "simulate", "stat", "status", "top owner", "trace", "tree",
+	"backup list", "backup show", "backup verify", "completion", "config show", "diff", "du", "export", "find", "get", "getAcl",
+	"history", "launcher", "listquota", "ls", "node list", "read", "simulate", "stat", "status", "top owner", "trace", "tree",
 	"version", "watch", "whoami", "word",
 }
 

@@ -55,7 +55,7 @@ func TestExtensionCommands(t *testing.T) {
 	addr := newNode(t)
 	runCommands(t, addr, []commandTest{
 		{"extensions", 0, "linearizable\nlistPage\ndeleteRecursive\ncreateParents\ncheckNotExists\ncheckCzxid\n" +
-			"setReplyLimit\nmirror\n", ""},
+			"setReplyLimit\nmirror\ncopy\n", ""},
 		{"create -p /a/b/c data", 0, "Created /a/b/c\n", ""},
 		{"create -p -e -s /a/e/n- data", 0, "Created /a/e/n-0000000000\n",
 			"the node is deleted again now: an ephemeral node ends with its session, and this session was one command\n"},

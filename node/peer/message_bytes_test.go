@@ -142,6 +142,7 @@ func TestReleasedHellos(t *testing.T) {
 		h.Server, h.Incarnation, h.Boot = 3, zab.Incarnation{4}, 5
 		h.TableHash, h.TableText = 6, "t"
 		h.refusal, h.Row, h.Proof = "n", "r", "p"
+		h.lacksCode = true
 		got, err := decodeHello(unhex(t, text))
 		require.NoError(t, err)
 		assert.Equal(t, h, got)

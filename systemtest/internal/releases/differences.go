@@ -38,6 +38,7 @@ var differences = []Difference{
 	{Script, `^elect`, `,"session":"[^"]*","joined":"[^"]*"(,"address":"[^"]*")?`, "the JSON of --list leads to each participant's client"},
 	{Page, "docs/troubleshooting.md", `^zabkeeper (ls /locks/job|top owner /locks/job/CHILD)|^session\\s.*connected`,
 		"lock --list -l shows the holder's session at once"},
+	{Page, "docs/troubleshooting.md", `^zabkeeper history /var/lib/zabkeeper --path`, "history still takes a directory, but needs none"},
 	{Page, "docs/reference/export.md", `^cat app.json`, exportsOrigin},
 	{Page, "docs/develop/settings-in-git.md", `^zabkeeper diff /app app.json \|\|`, "outside a terminal, diff prints values only with --values"},
 }

@@ -2,6 +2,8 @@ package node
 
 import (
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -30,8 +32,10 @@ func TestOnlyOperatorsLearnWhichQuotaIsFull(t *testing.T) {
 	for _, o := range self.Observations {
 		require.NotEqual(t, diagnosis.QuotaExceeded, o.Code, "earlier releases would take it for a warning")
 	}
-	require.Contains(t, c.nodes[1].word("mntr"), "zk_quotas_refusing\t1\n")
-	require.NotContains(t, c.nodes[1].word("self")+c.nodes[1].word("mntr"), "search")
+	metrics := httptest.NewRecorder()
+	c.nodes[1].monitor.Handler().ServeHTTP(metrics, httptest.NewRequestWithContext(ctx, http.MethodGet, "/metrics", nil))
+	require.Contains(t, metrics.Body.String(), "\nquotas_refusing 1\n")
+	require.NotContains(t, c.nodes[1].word("self")+c.nodes[1].word("mntr")+metrics.Body.String(), "search")
 
 	require.Equal(t, []string{"/teams/search"}, c.askTop(0, top.Request{Op: top.OpQuotas}).Servers[1].Quotas)
 	outsider, _ := c.nodes[1].dialerFrom("10.0.0.9")(ctx, "", "")

@@ -65,11 +65,12 @@ var (
 		[]string{"key", "subtree", "client"}, nil)
 	troubleMetric = prometheus.NewDesc("trouble", "1 for each trouble that this server reports to 'zabkeeper status' and the web page.",
 		[]string{"code", "severity"}, nil)
-	diskFree = prometheus.NewDesc("disk_free_bytes", "Free space for the log and for the snapshots.", []string{"key"}, nil)
-	diskSize = prometheus.NewDesc("disk_size_bytes", "Size of the file systems of the log and of the snapshots.", []string{"key"}, nil)
+	diskFree       = prometheus.NewDesc("disk_free_bytes", "Free space for the log and for the snapshots.", []string{"key"}, nil)
+	diskSize       = prometheus.NewDesc("disk_size_bytes", "Size of the file systems of the log and of the snapshots.", []string{"key"}, nil)
+	quotasRefusing = prometheus.NewDesc("quotas_refusing", "Hard quotas that have refused writes of this server's clients lately.", nil, nil)
 )
 
-// collectCapacity adds what the alerts on memory and disk space need.
+// collectCapacity adds what the alerts on memory, quotas and disk space need.
 func (m *Monitor) collectCapacity(out chan<- prometheus.Metric) {
 	if m.standIn != nil {
 		return
@@ -81,6 +82,7 @@ func (m *Monitor) collectCapacity(out chan<- prometheus.Metric) {
 				usage.Part.String(), subtree, client)
 		}
 	}
+	out <- prometheus.MustNewConstMetric(quotasRefusing, prometheus.GaugeValue, float64(len(m.clients.RefusingQuotas())))
 	for _, d := range m.space.measure(m.disk.Dirs()) {
 		if d.size > 0 {
 			out <- prometheus.MustNewConstMetric(diskFree, prometheus.GaugeValue, float64(d.free), d.usedFor)

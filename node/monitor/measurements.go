@@ -258,7 +258,6 @@ func (m *Monitor) countClients(list *measurements) {
 	if m.standIn == nil {
 		m.clients.UpdateCounters()
 		m.clients.ForgetDeletedNamespaces()
-		list.gauge("quotas_refusing", len(m.clients.RefusingQuotas()))
 	}
 	all := m.clientCounters()
 	countOperations(list, &all.Operations)

@@ -28,6 +28,18 @@ func TestDryRunOfDeleteAllDeletesNothing(t *testing.T) {
 	require.Zero(t, status, stderr)
 }
 
+func TestUnreadableZnodesAreNotTakenForAbsent(t *testing.T) {
+	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
+	run("create -p /secret/a\nsetAcl /secret world:anyone:a\n", "cli")
+	status, stdout, _ := run("", "deleteall", "--dry-run", "/secret")
+	require.Equal(t, 1, status)
+	require.Contains(t, stdout, "Would delete at least 1 node")
+
+	status, _, stderr := run("", "watch", "--initial", "--once", "--max-wait", "1m", "/secret")
+	require.Equal(t, 1, status, stderr)
+	require.Contains(t, stderr, "permission denied")
+}
+
 func TestWatchEndsAfterOneChange(t *testing.T) {
 	t.Setenv("ZABKEEPER_SERVERS", embedded.Start(t))
 	run("create /a 1\ncreate /a/b 2\n", "cli")

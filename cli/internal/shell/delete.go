@@ -89,7 +89,11 @@ func (sh *shell) listDeletion(ctx context.Context, in *input) (result, error) {
 	for _, path := range paths {
 		text.WriteString(path + "\n")
 	}
-	fmt.Fprintf(&text, "Would delete %s; nothing was deleted\n", console.Plural(len(paths), "node"))
+	count := console.Plural(len(paths), "node")
+	if sh.unreadable.Len() > 0 {
+		count = "at least " + count
+	}
+	fmt.Fprintf(&text, "Would delete %s; nothing was deleted\n", count)
 	return result{text.String(), map[string]any{"dry_run": true, "deleted": 0, "paths": paths}}, nil
 }
 

@@ -78,6 +78,7 @@ type watcher struct {
 	sh        *shell
 	path      string
 	recursive bool
+	once      bool
 	nodes     map[string]nodeState
 	denied    map[string]bool    // the nodes that the client could not read
 	report    func(change) error // prints a change, or runs the command for it
@@ -102,6 +103,7 @@ func runWatch(ctx context.Context, sh *shell, in *input) (result, error) {
 		sh:        sh,
 		path:      in.args[0],
 		recursive: in.bool("recursive"),
+		once:      once,
 		nodes:     map[string]nodeState{},
 		denied:    map[string]bool{},
 		report:    sh.printChange,
@@ -206,6 +208,9 @@ func (w *watcher) session(ctx context.Context) error {
 	}()
 	if err := w.resync(ctx); err != nil {
 		return err
+	}
+	if w.once && w.denied[w.path] { // no event would come, and a script would take that for no change
+		return client.ErrNoAuth
 	}
 	w.announce()
 	for w.quiet = false; ; {

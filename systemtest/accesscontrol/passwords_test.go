@@ -60,9 +60,17 @@ snapshot = true
 	a.sendThePasswordInACLs()
 	a.sendThePasswordOverHTTP()
 
-	for _, place := range []string{a.server.Data, archive, filepath.Join(written, "audit.log")} {
+	for _, place := range []string{a.server.Data, filepath.Join(written, "audit.log")} {
 		processes.Eventually(t, place+" has the last write", func() bool { return len(filesWith(t, lastPath, place)) > 0 })
 	}
+	var archived []byte // decoded, because the archive's log is compressed
+	processes.Eventually(t, "the archive has the last write", func() bool {
+		folders, _ := filepath.Glob(filepath.Join(archive, "2*"))
+		require.Len(t, folders, 1)
+		archived, _ = exec.Command(processes.Binary, "history", "-o", "json", folders[0]).Output()
+		return bytes.Contains(archived, []byte(lastPath))
+	})
+	assert.NotContains(t, string(archived), markedPassword)
 	for _, question := range questions() {
 		assert.NotContains(t, a.server.Word(question), markedPassword, question)
 	}

@@ -21,7 +21,7 @@ func fileWithText(t *testing.T, text string) string {
 func littleEndian(text string) string { return strings.Join(strings.Split(text, ""), "\x00") + "\x00" }
 
 func TestUTF16WithoutAMarkIsNamed(t *testing.T) {
-	const cause = "UTF-16 without a byte order mark; convert it with 'iconv -f UTF-16LE -t UTF-8'"
+	const cause = "UTF-16 without a byte order mark; it must be text in UTF-8"
 	_, err := Load(fileWithText(t, littleEndian("data = \"/x\"\n")))
 	assert.ErrorContains(t, err, cause, "settings")
 	_, err = LoadTable(fileWithText(t, littleEndian("1 10.0.0.1 1 2 3\n")))

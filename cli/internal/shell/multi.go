@@ -121,9 +121,6 @@ func (sh *shell) multiText(ctx context.Context, in *input) ([]byte, error) {
 }
 
 func (sh *shell) parseMulti(ctx context.Context, text []byte) (*transaction, error) {
-	if textfile.UnmarkedUTF16(text) != "" {
-		return nil, &usageError{textfile.Check("the input", text).Error()}
-	}
 	outer := sh.mode
 	sh.mode = script // so no line takes its data from standard input
 	defer func() { sh.mode = outer }()
@@ -135,6 +132,9 @@ func (sh *shell) parseMulti(ctx context.Context, text []byte) (*transaction, err
 		line := strings.TrimSpace(lines.Text())
 		if line == "" || line[0] == '#' {
 			continue
+		}
+		if name, _ := cutWord(line); strings.ContainsRune(name, 0) { // data may have NUL bytes
+			return nil, &usageError{textfile.Check("the input", text).Error()}
 		}
 		switch err := t.add(ctx, sh, number, lines.Text()); {
 		case errors.Is(err, errInterrupted):

@@ -232,8 +232,8 @@ func (sh *shell) execute(ctx context.Context, line string) error {
 		if sh.mode != script || hasSuccessor {
 			hint += cmp.Or(Habit(name), didYouMean(name))
 		}
-		if textfile.UnmarkedUTF16([]byte(name)) != "" {
-			hint = "; the line seems to be in UTF-16 without a byte order mark, so save the file as UTF-8"
+		if err := textfile.Check("it", []byte(name)); err != nil {
+			hint = "; " + err.Error()
 		}
 		return sh.fail(wording.Excerpt(name), &usageError{"no such command" + hint})
 	}

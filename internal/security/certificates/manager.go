@@ -173,12 +173,9 @@ func (m *Manager) readOwn() (*tls.Certificate, error) {
 			return nil, err
 		}
 		text := textfile.Decode(b)
-		if textfile.UnmarkedUTF16(text) != "" {
-			return nil, textfile.Check(o.Key, text)
-		}
 		key, err := decodePEM(text, o.Password)
 		if err != nil || key.own == nil {
-			return nil, fmt.Errorf("%s: %w", o.Key, errors.Join(err, errNoKey))
+			return nil, fmt.Errorf("%s: %w", o.Key, errors.Join(err, errNoKey, textfile.Check("it", text)))
 		}
 		own = chainOf(key.own.PrivateKey, s.certificates)
 	}

@@ -54,11 +54,8 @@ func readSecrets(path string) ([]string, error) {
 		text = textfile.Decode(text)
 	}
 	if err := textfile.Check(path, text); err != nil {
-		if textfile.UnmarkedUTF16(text) != "" {
-			return nil, err
-		}
-		return nil, fmt.Errorf("%s has NUL bytes, but a secret must be text; make one with 'openssl rand -hex 32', "+
-			"and give it to all servers, because it changes their key", path)
+		return nil, fmt.Errorf("%w. If it is binary, make a new secret with 'openssl rand -hex 32', and give it to all servers, "+
+			"because it changes their key", err)
 	}
 	secrets := strings.Fields(string(text))
 	if len(secrets) > secretsMax {

@@ -67,16 +67,17 @@ func TestSecretsKeepTheirKeys(t *testing.T) {
 }
 
 func TestSecretsWithNULBytesAreRefused(t *testing.T) {
-	for text, advice := range map[string]string{
-		littleEndian(someSecret + "\r\n"):                 "iconv -f UTF-16LE -t UTF-8",
-		bigEndian(someSecret + "\n"):                      "iconv -f UTF-16BE -t UTF-8",
-		someSecret + "\x00" + someSecret:                  "openssl rand -hex 32",
-		"\ufeff" + someSecret + "\x00":                    "openssl rand -hex 32",
-		someSecret + "\n" + littleEndian(someSecret+"\n"): "openssl rand -hex 32",
+	for _, text := range []string{
+		littleEndian(someSecret + "\r\n"),
+		bigEndian(someSecret + "\n"),
+		someSecret + "\x00" + someSecret,
+		"\ufeff" + someSecret + "\x00",
+		someSecret + "\n" + littleEndian(someSecret+"\n"),
 	} {
 		_, err := fromSecretText(t, text)
 		require.ErrorContains(t, err, "has NUL bytes")
-		assert.ErrorContains(t, err, advice)
+		assert.ErrorContains(t, err, "UTF-16")
+		assert.ErrorContains(t, err, "openssl rand -hex 32")
 		assert.NotContains(t, err.Error(), someSecret)
 	}
 }

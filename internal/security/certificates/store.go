@@ -83,8 +83,6 @@ func readStore(path, password string) (*store, error) {
 	switch text := textfile.Decode(b); {
 	case bytes.Contains(text, []byte("-----BEGIN ")):
 		s, err = decodePEM(text, password)
-	case textfile.UnmarkedUTF16(text) != "":
-		return nil, textfile.Check(path, text)
 	case bytes.HasPrefix(b, []byte{0xCE, 0xCE, 0xCE, 0xCE}):
 		err = errors.New("JCEKS files are not supported: convert it with 'keytool -importkeystore -deststoretype PKCS12'")
 	case bytes.HasPrefix(b, []byte{0xFE, 0xED, 0xFE, 0xED}):

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // errHostLimit is the likely reason why a server hangs up on a new connection.
@@ -24,7 +25,7 @@ func isHangUp(err error) bool {
 // out by connecting, because this host's other clients count toward the same limit. It reserves one connection per
 // server for the run's own work, such as triggering watches.
 func acceptedConnections(ctx context.Context, o Options) int {
-	pause(ctx, releasePause)
+	wait.For(releasePause, ctx.Done())
 	var conns []*connection
 	for i := range o.Connections {
 		c, err := dial(ctx, o.server(i), &o, nil)
@@ -34,6 +35,6 @@ func acceptedConnections(ctx context.Context, o Options) int {
 		conns = append(conns, c)
 	}
 	closeAll(conns)
-	pause(ctx, releasePause)
+	wait.For(releasePause, ctx.Done())
 	return len(conns) - len(o.Servers)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -82,7 +83,7 @@ func (o *Options) keepWriting(ctx context.Context, res *Result, write func(i int
 				if refused, ok := errors.AsType[wire.ErrorCode](err); ok {
 					rec.failed(i, refused.Name())
 				}
-				pause(ctx, retryPause)
+				wait.For(retryPause, ctx.Done())
 			}
 		})
 	}
@@ -93,13 +94,6 @@ func (o *Options) keepWriting(ctx context.Context, res *Result, write func(i int
 	used.addTo(res, o.Duration)
 	res.Failover = &FailoverResult{LongestGapMs: round(float64(gaps.longest)/1e6, 1),
 		GapAtSeconds: round(float64(gaps.longestAt-begin)/1e9, 2), Acknowledged: res.Operations}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // checkWrites looks up every acknowledged write on every server that can be reached.
@@ -133,7 +127,7 @@ func countMissingWithRetry(ctx context.Context, o *Options, address string, writ
 		if lost, err = countMissing(ctx, o, address, writers); err == nil || ctx.Err() != nil || time.Now().After(limit) {
 			return lost, err
 		}
-		pause(ctx, 50*time.Millisecond)
+		wait.For(50*time.Millisecond, ctx.Done())
 	}
 }
 

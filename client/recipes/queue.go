@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // ErrPriority is returned for a priority outside 0 to 999.
@@ -85,8 +86,8 @@ func (q *Queue) take(ctx context.Context) ([]byte, error) {
 		if !errors.Is(err, client.ErrNoNode) {
 			return data, err
 		}
-		if err := sleep(ctx, pause/2+rand.N(pause/2+1)); err != nil {
-			return nil, err
+		if !wait.For(pause/2+rand.N(pause/2+1), ctx.Done()) {
+			return nil, ctx.Err()
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // ErrPartitions means that the shards at a path have another number of partitions, or that the number is out of range.
@@ -197,8 +198,8 @@ func (in *instance) own(ctx context.Context, partition int) error {
 		if failure != nil || err != nil && !isTemporaryLoss(err) && !overloaded(err) {
 			return err
 		}
-		if err := sleep(ctx, shardPause); err != nil {
-			return err
+		if !wait.For(shardPause, ctx.Done()) {
+			return ctx.Err()
 		}
 	}
 }

@@ -13,8 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Export calls fn for each node of the subtree at root, parents first. It calls the function 'denied' for nodes that
-// the client may not read, and leaves out what is below them.
+// Export is [ExportWithGaps] without the gaps.
+//
+// Deprecated: Use ExportWithGaps, which also says what the export lacks.
 func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) error {
 	return export(ctx, zk, root, false, denied, func(n *exported) error {
 		if n.ephemeral {
@@ -26,6 +27,8 @@ func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) 
 
 // ExportWithWarning is Export, and also returns a warning for people if the servers have hidden digests. Otherwise the
 // warning is "".
+//
+// Deprecated: Use [ExportWithGaps], whose Gaps.Digests is that warning.
 func ExportWithWarning(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (string, error) {
 	gaps, err := ExportWithGaps(ctx, zk, root, fn, denied)
 	return gaps.Digests, err
@@ -44,7 +47,8 @@ type Gaps struct {
 	Counters string
 }
 
-// ExportWithGaps is Export, and also returns what the export lacks.
+// ExportWithGaps calls fn for each node of the subtree at root, parents first, and returns what the export lacks. It calls the
+// function 'denied' for nodes that the client may not read, and leaves out what is below them.
 func ExportWithGaps(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (Gaps, error) {
 	var hidden hiddenDigests
 	var ephemerals wording.Paths

@@ -142,7 +142,7 @@ var allowedImports = map[string][]string{
 		"internal/system/errno",
 		"wire",
 	},
-	"client/recipes": {"client", "internal/parallel", "wire"},
+	"client/recipes": {"client", "internal/parallel", "internal/wait", "wire"},
 	"client/subtree": {
 		"client",
 		"client/subtree/internal/spool",

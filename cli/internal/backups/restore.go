@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
@@ -221,7 +222,7 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	}
 	if r.DryRun {
 		text := fmt.Sprintf("would end the cluster's sessions, and replace its %s by the state as of %s, which has %d",
-			console.Plural(int(status.Nodes), "node"), backup.FormatTime(state.At), state.Tree.NodeCount())
+			wording.Plural(int(status.Nodes), "node"), backup.FormatTime(state.At), state.Tree.NodeCount())
 		return console.PrintResult(r.env.Stdout, r.output, text, map[string]any{
 			"dry_run":        true,
 			"as_of":          backup.FormatTime(state.At),

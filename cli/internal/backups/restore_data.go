@@ -11,6 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/migration"
 	"github.com/zabkeeper/zabkeeper/server"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
@@ -94,7 +95,7 @@ func (r *restorer) describeDirectory(ctx context.Context, plan *server.Plan) err
 	}
 	copies.WarnOfLaterWrites(ctx, &r.Restore, plan.Config.Data, &state)
 	text := fmt.Sprintf("would fill %s with the state as of %s, which has %s", plan.Config.Data, backup.FormatTime(state.At),
-		console.Plural(state.Tree.NodeCount(), "node"))
+		wording.Plural(state.Tree.NodeCount(), "node"))
 	return console.PrintResult(r.env.Stdout, r.output, text, map[string]any{
 		"dry_run": true,
 		"as_of":   backup.FormatTime(state.At),

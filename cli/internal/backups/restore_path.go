@@ -47,7 +47,7 @@ func printCounts(out io.Writer, format console.Format, subject string, dryRun bo
 	if dryRun {
 		summary = "%s: would create %d, set %d, set %s, delete %d, and keep %d that are in use"
 	}
-	summary = fmt.Sprintf(summary, subject, count[subtree.Created], count[subtree.DataSet], console.Plural(count[subtree.ACLSet], "ACL"),
+	summary = fmt.Sprintf(summary, subject, count[subtree.Created], count[subtree.DataSet], wording.Plural(count[subtree.ACLSet], "ACL"),
 		count[subtree.Deleted], count[subtree.Kept]) + wording.CounterSteps(outlook.Steps())
 	values := map[string]any{
 		"dry_run":  dryRun,

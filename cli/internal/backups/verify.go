@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 )
@@ -109,7 +110,7 @@ func factsOf(found *copies.Verification) string {
 	var b strings.Builder
 	switch {
 	case found.Unread > 0:
-		fmt.Fprintf(&b, "backup: %s (the newest; %s not read)\n", found.Chosen, console.Plural(found.Unread, "other"))
+		fmt.Fprintf(&b, "backup: %s (the newest; %s not read)\n", found.Chosen, wording.Plural(found.Unread, "other"))
 	case found.Chosen != "":
 		fmt.Fprintf(&b, "backup: %s\n", found.Chosen)
 	}

@@ -94,12 +94,9 @@ func FlagMistake(err error, flags *pflag.FlagSet) error {
 	return err
 }
 
-// Plural returns a count of things, such as "1 node" or "2 nodes".
-func Plural(n int, thing string) string { return wording.Plural(n, thing) }
-
 // Copied describes the size of a copied tree, such as "5 nodes and 1 session".
 func Copied(nodes, sessions int64) string {
-	return Plural(int(nodes), "node") + " and " + Plural(int(sessions), "session")
+	return wording.Plural(int(nodes), "node") + " and " + wording.Plural(int(sessions), "session")
 }
 
 // Failed returns an error that ends the process because something failed, or nil if err is nil.

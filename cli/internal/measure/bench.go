@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/client/load"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/system/gctune"
 )
 
@@ -128,7 +129,7 @@ func runBench(ctx context.Context, env *cluster.Environment, o load.Options, for
 	}
 	if usual := o.WithDefaults().Connections; res.Connections < usual {
 		_, _ = fmt.Fprintf(env.Stderr, "used %s instead of %d, because the servers accept no more from one host "+
-			"(max_client_connections, maxClientCnxns)\n", console.Plural(res.Connections, "connection"), usual)
+			"(max_client_connections, maxClientCnxns)\n", wording.Plural(res.Connections, "connection"), usual)
 	}
 	if format != console.Text {
 		err = format.Write(env.Stdout, res)

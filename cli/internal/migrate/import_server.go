@@ -88,7 +88,7 @@ func (im serverImport) transfer(old *migration.ServerImport, copier *migration.C
 func (im serverImport) report(out io.Writer, s migration.Imported, warnings []string) {
 	if s.Ephemerals > 0 {
 		_, _ = fmt.Fprintf(out, "warning: left out %s; if clients still use the old cluster, the copy will lack their later writes\n",
-			console.Plural(s.Ephemerals, "ephemeral node"))
+			wording.Plural(s.Ephemerals, "ephemeral node"))
 	}
 	if s.Keeper {
 		_, _ = fmt.Fprintln(out, "ClickHouse Keeper does not show its next sequence numbers, so some are skipped.")
@@ -100,5 +100,5 @@ func (im serverImport) report(out io.Writer, s migration.Imported, warnings []st
 	if im.dryRun {
 		format = dryRunVerdict(warnings) + " import will copy %s, up to transaction 0x%x\n"
 	}
-	_, _ = fmt.Fprintf(out, format, console.Plural(s.Nodes, "node"), s.Zxid)
+	_, _ = fmt.Fprintf(out, format, wording.Plural(s.Nodes, "node"), s.Zxid)
 }

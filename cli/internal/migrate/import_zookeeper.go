@@ -10,6 +10,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/migration"
 )
 
@@ -45,7 +46,7 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from migrati
 	printWarnings(out, warnings)
 	if dryRun {
 		_, _ = fmt.Fprintf(out, "%s import will copy everything up to transaction 0x%x, with %s\n", dryRunVerdict(warnings), found.Zxid,
-			console.Plural(found.Sessions, "session"))
+			wording.Plural(found.Sessions, "session"))
 		return nil
 	}
 	stopProgress := console.ShowProgress(out, func() string { return console.Copied(copier.Progress().Counts()) })
@@ -55,6 +56,6 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from migrati
 		return console.Exit(console.StatusFailed, err)
 	}
 	_, _ = fmt.Fprintf(out, "%s and %s, up to transaction 0x%x\nThe cluster now serves clients, and they keep their sessions.\n",
-		console.Plural(int(copier.Progress().Nodes), "node"), console.Plural(found.Sessions, "session"), found.Zxid)
+		wording.Plural(int(copier.Progress().Nodes), "node"), wording.Plural(found.Sessions, "session"), found.Zxid)
 	return nil
 }

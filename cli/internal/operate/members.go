@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/memberlist"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -180,8 +181,8 @@ func (f *memberFlags) printMembers(env *cluster.Environment, text string) error 
 		members = append(members, member)
 	}
 	_, version, _ := strings.Cut(text, "version=")
-	summary := fmt.Sprintf("configuration 0x%s: %s, %s\n  %s", version, console.Plural(voters, "voter"),
-		console.Plural(len(servers)-voters, "observer"), strings.Join(lines, "\n  "))
+	summary := fmt.Sprintf("configuration 0x%s: %s, %s\n  %s", version, wording.Plural(voters, "voter"),
+		wording.Plural(len(servers)-voters, "observer"), strings.Join(lines, "\n  "))
 	return console.PrintResult(env.Stdout, f.output, summary, map[string]any{"configuration": "0x" + version, "members": members})
 }
 

@@ -58,7 +58,7 @@ func newOwnerCommand(env *cluster.Environment) *cobra.Command {
 	}, func(answer *top.Answer) string {
 		o := answer.Owner
 		return fmt.Sprintf("session %s: %s\nIts timeout is %v, and it has %s.", o.Session, cluster.OwnerText(o),
-			time.Duration(o.TimeoutMs)*time.Millisecond, console.Plural(o.Ephemerals, "ephemeral znode"))
+			time.Duration(o.TimeoutMs)*time.Millisecond, wording.Plural(o.Ephemerals, "ephemeral znode"))
 	})
 }
 
@@ -76,7 +76,7 @@ a new session; 'zabkeeper top slow' holds those back.
 
 Exit status: 0 if all have ended, 1 if none matches or a server has not confirmed its part.`,
 		Example: "  zabkeeper top end 0x100000004\n  zabkeeper top end 10.0.0.7\n  zabkeeper top end digest:alice",
-	}, func(answer *top.Answer) string { return "Ended " + console.Plural(answer.Count, "session") + "." })
+	}, func(answer *top.Answer) string { return "Ended " + wording.Plural(answer.Count, "session") + "." })
 }
 
 func newSlowCommand(env *cluster.Environment) *cobra.Command {
@@ -109,7 +109,7 @@ Exit status: 0 if it is in force at all servers, 1 if not.`,
 			rate = "1 request"
 		}
 		return fmt.Sprintf("Slowed %s to %s a second for %v, at %s. It has %s now.", wording.PrintableLine(t.request.Target), rate,
-			duration, console.Plural(confirmed, "server"), console.Plural(answer.Count, "connection"))
+			duration, wording.Plural(confirmed, "server"), wording.Plural(answer.Count, "connection"))
 	})
 	c.Flags().Float64Var(&t.request.Rate, "rate", 10, "requests a second, at each server")
 	c.Flags().DurationVar(&duration, "for", 10*time.Minute, "how long")
@@ -125,6 +125,6 @@ func newReleaseCommand(env *cluster.Environment) *cobra.Command {
 		Long:        "Stop slowing an address, a network or an identity. Name it as 'zabkeeper top' lists it.",
 		Example:     "  zabkeeper top release 10.0.0.7",
 	}, func(answer *top.Answer) string {
-		return fmt.Sprintf("Released %s at %s.", wording.PrintableLine(t.request.Target), console.Plural(answer.Count, "server"))
+		return fmt.Sprintf("Released %s at %s.", wording.PrintableLine(t.request.Target), wording.Plural(answer.Count, "server"))
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
 	"github.com/zabkeeper/zabkeeper/server"
 	"github.com/zabkeeper/zabkeeper/server/launch"
@@ -102,7 +103,7 @@ its session, 2 if not.`,
 			if found.ZooKeeper != nil {
 				_, _ = fmt.Fprintf(env.Stderr, comparedFormat, found.ZooKeeper.ID)
 			}
-			servers := console.Plural(len(found.Table.Rows), "server")
+			servers := wording.Plural(len(found.Table.Rows), "server")
 			_, err = fmt.Fprintf(env.Stdout, "OK: %s\n%s", servers, found.Summary)
 			return err
 		},

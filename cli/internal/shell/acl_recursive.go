@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 // setACLs implements setAcl -R. It returns the new stat of the root.
@@ -32,5 +32,5 @@ func (sh *shell) setACLs(ctx context.Context, root string, acl []client.ACL, ver
 		return c.RootStat, err
 	}
 	return c.RootStat, withNote(cmp.Or(err, c.Refusal), "incomplete: set the ACL of %s, but %s",
-		console.Plural(c.Changed, "node"), strings.Join(gaps, ", and "))
+		wording.Plural(c.Changed, "node"), strings.Join(gaps, ", and "))
 }

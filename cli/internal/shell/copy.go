@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 )
 
@@ -87,7 +88,7 @@ func runCopy(ctx context.Context, sh *shell, in *input) (result, error) {
 	err = explainTransfer(err, from)
 	if err != nil && done.Nodes > 0 {
 		return result{}, withNote(err, "incomplete: %s has %d of about %s; delete it before you try again",
-			to, done.Nodes, console.Plural(len(paths), "node"))
+			to, done.Nodes, wording.Plural(len(paths), "node"))
 	}
 	if err != nil {
 		return result{}, err
@@ -137,7 +138,7 @@ func explainTransfer(err error, from string) error {
 func (sh *shell) transferred(verb string, nodes int, to string) result {
 	text := ""
 	if sh.mode != script {
-		text = fmt.Sprintf("%s %s\n", verb, console.Plural(nodes, "node"))
+		text = fmt.Sprintf("%s %s\n", verb, wording.Plural(nodes, "node"))
 	}
 	return result{text, map[string]any{"path": to, "nodes": nodes}}
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
@@ -51,7 +50,7 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 		done, err = sh.client.DeleteAll(ctx, path, batch)
 	}
 	if err != nil && done.Nodes > 0 {
-		return result{}, withNote(err, "incomplete: deleted %s%s", console.Plural(done.Nodes, "node"), sh.describeRemains(ctx, path, err))
+		return result{}, withNote(err, "incomplete: deleted %s%s", wording.Plural(done.Nodes, "node"), sh.describeRemains(ctx, path, err))
 	}
 	if sh.isGoneAlready(ctx, in, err) {
 		return result{"", map[string]any{"deleted": 0, "atomic": true}}, nil
@@ -61,9 +60,9 @@ func runDeleteAll(ctx context.Context, sh *shell, in *input) (result, error) {
 	}
 	text := ""
 	if sh.mode != script && !sh.link.active { // ZooKeeper's shell prints nothing
-		text = fmt.Sprintf("Deleted %s, one after another\n", console.Plural(done.Nodes, "node"))
+		text = fmt.Sprintf("Deleted %s, one after another\n", wording.Plural(done.Nodes, "node"))
 		if done.Atomic {
-			text = fmt.Sprintf("Deleted %s in one transaction\n", console.Plural(done.Nodes, "node"))
+			text = fmt.Sprintf("Deleted %s in one transaction\n", wording.Plural(done.Nodes, "node"))
 		}
 	}
 	return result{text, map[string]any{"deleted": done.Nodes, "atomic": done.Atomic}}, nil
@@ -89,7 +88,7 @@ func (sh *shell) listDeletion(ctx context.Context, in *input) (result, error) {
 	for _, path := range paths {
 		text.WriteString(path + "\n")
 	}
-	count := console.Plural(len(paths), "node")
+	count := wording.Plural(len(paths), "node")
 	if sh.unreadable.Len() > 0 {
 		count = "at least " + count
 	}

@@ -81,7 +81,7 @@ func (e *exporter) run(c *cobra.Command, args []string) error {
 		return console.Failed(errors.New("the node to export is ephemeral, and belongs to its session"))
 	}
 	if err != nil {
-		return console.Failed(fmt.Errorf("after %s: %w", console.Plural(e.nodes, "node"), cluster.ExplainTimeout(err)))
+		return console.Failed(fmt.Errorf("after %s: %w", wording.Plural(e.nodes, "node"), cluster.ExplainTimeout(err)))
 	}
 	failure := e.finish(&denied, gaps)
 	if !e.quiet {
@@ -93,7 +93,7 @@ func (e *exporter) run(c *cobra.Command, args []string) error {
 		if failure == nil {
 			adviseOnRoot(env, c, args)
 		}
-		_, _ = fmt.Fprintln(env.Stderr, console.Plural(e.nodes, "node"))
+		_, _ = fmt.Fprintln(env.Stderr, wording.Plural(e.nodes, "node"))
 	}
 	return console.Failed(failure)
 }

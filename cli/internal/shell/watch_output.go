@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 )
 
 func zxidText(zxid int64) string {
@@ -21,7 +22,7 @@ func (sh *shell) printChange(c change) error {
 	}
 	text := c.Change + " " + c.Path
 	if c.Missed > 0 {
-		text += fmt.Sprintf(" (missed %s before it)", console.Plural(int(c.Missed), "change"))
+		text += fmt.Sprintf(" (missed %s before it)", wording.Plural(int(c.Missed), "change"))
 	}
 	if c.Overwritten {
 		text += " (and changed again since)"
@@ -36,7 +37,7 @@ func (sh *shell) printChange(c change) error {
 func dataSuffix(data []byte) string {
 	switch lines := strings.TrimSuffix(string(data), "\n"); {
 	case !utf8.ValidString(lines):
-		return fmt.Sprintf(" (%s of binary data)", console.Plural(len(data), "byte"))
+		return fmt.Sprintf(" (%s of binary data)", wording.Plural(len(data), "byte"))
 	case strings.Contains(lines, "\n"):
 		return "\n    " + strings.ReplaceAll(lines, "\n", "\n    ")
 	case lines != "":

@@ -194,7 +194,7 @@ func (l *Loaded) Complete() error {
 	if l.lastComplete.zxid == 0 {
 		return err
 	}
-	return fmt.Errorf("%w; to get the last complete state, of %s, restore with --at %s",
+	return fmt.Errorf("%w; to undo a mistake, name a time before it with --at; for the last complete state, of %s, restore with --at %s",
 		err, FormatTime(l.lastComplete.at), l.lastComplete.zxid)
 }
 

@@ -79,7 +79,7 @@ func (ms *Membership) SwitchFormat(ctx context.Context, before FormatReport) err
 	_, _, err = zk.Reconfig(ctx, client.Reconfig{Joining: []string{formats.SwitchRequest}, IfConfig: client.AnyConfig})
 	switch {
 	case errors.Is(err, client.ErrNoAuth), errors.Is(err, client.ErrReconfigDisabled):
-		return NotOperator(client.ErrNoAuth)
+		return ErrNotOperator
 	case errors.Is(err, client.ErrNewConfigNoQuorum), errors.Is(err, client.ErrBadArguments):
 		// Ask again to learn what prevents the format. If that fails, the error just gives no specific reason.
 		now, _ := ms.Format(ctx)

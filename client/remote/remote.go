@@ -101,8 +101,12 @@ const OperatorFrameBytesMax = 1 << 30
 // NotOperator takes the error with which a server has refused an operator's request, and adds advice on how to get
 // admin rights.
 func NotOperator(refusal error) error {
-	return fmt.Errorf("%w: run this on a server's machine as root or as the server's user and not through a tunnel, log in as the super user with --auth, or add this machine's address to operators", refusal)
+	return fmt.Errorf("%w: log in as the super user with --auth or --cert, run this on a server's machine as root or as the server's user "+
+		"and not through a tunnel, or add this machine's address to operators", refusal)
 }
+
+// ErrNotOperator is client.ErrNoAuth with that advice. It does not name the request, which means nothing to the user.
+var ErrNotOperator = NotOperator(&client.OpError{Op: "this command needs admin rights", Err: client.ErrNoAuth})
 
 // ElectionTimeout is how long an election may take, and how long a server may look for the others before it compares their
 // encryption with its own.

@@ -76,6 +76,7 @@ func TestEveryLoginOfTheSuperUser(t *testing.T) {
 				case login == "ordinary" && !c.anyone:
 					require.False(t, ok, "%s: %s", line, output)
 					require.Contains(t, output, "super", line)
+					require.NotRegexp(t, "mirror|NOAUTH", output, line)
 				case login == "sasl" && c.noSession:
 					require.False(t, ok, "%s: %s", line, output)
 					require.Contains(t, output, "use the certificate of x509.super_user or the password of super_digest", line)

@@ -61,7 +61,7 @@ func DialOperator(c *Cluster) func(context.Context) (*client.Client, error) {
 		switch _, err := zk.Mirror(ctx, &wire.MirrorRequest{Step: wire.MirrorStatus}); {
 		case errors.Is(err, client.ErrNoAuth):
 			remote.Close(zk)
-			return nil, remote.NotOperator(err)
+			return nil, remote.ErrNotOperator
 		case errors.Is(err, client.ErrAuthRequired):
 			remote.Close(zk)
 			return nil, client.ErrAuthRequired

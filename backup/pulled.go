@@ -14,13 +14,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// pulled is the Source that reads through the client port. It keeps no data.
+// pulled is the Source that reads through the client port. It keeps no files.
 type pulled struct {
 	reader  *pull.Reader
-	head    atomic.Pointer[wal.Position] // the latest that a quorum has confirmed; each continues the one before
+	head    atomic.Pointer[wal.Position] // the latest record that is known to be committed
 	refusal atomic.Pointer[error]        // why the servers have refused the latest confirmation; nil if they have not
-
-	confirming sync.Mutex // keeps the head from going back
+	tail    pull.Tail
 
 	alive   context.Context
 	end     context.CancelCauseFunc
@@ -71,6 +70,9 @@ func (p *pulled) Applied() zxid.Zxid { return p.head.Load().Zxid }
 // ReadLog implements Server. It does not report an outage, because the archive can continue after one, and the missing
 // confirmations show it.
 func (p *pulled) ReadLog(after wal.Position, _ int) ([]byte, error) {
+	if raw := p.tail.Read(after); raw != nil {
+		return raw, nil
+	}
 	raw, err := p.reader.ReadLog(p.reading, after)
 	switch {
 	case errors.Is(err, pull.ErrRemoved):
@@ -83,8 +85,6 @@ func (p *pulled) ReadLog(after wal.Position, _ int) ([]byte, error) {
 
 // Confirm implements Source.
 func (p *pulled) Confirm(ctx context.Context) (Proof, error) {
-	p.confirming.Lock()
-	defer p.confirming.Unlock()
 	asked := time.Now()
 	head, err := p.reader.Confirm(ctx, *p.head.Load())
 	// The log no longer links the two heads. An archive cannot reach the new one either, so none gets its proof.
@@ -105,28 +105,29 @@ func (p *pulled) Confirm(ctx context.Context) (Proof, error) {
 	if err != nil {
 		return Proof{}, errUnconfirmed(err)
 	}
-	p.head.Store(&head)
+	p.advance(head)
 	return Proof{Zxid: head.Zxid, At: asked}, nil
 }
 
-const (
-	// confirmPause is short, because only confirmed transactions are archived, so the loss of all servers costs the writes of one pause.
-	confirmPause = 100 * time.Millisecond
-	// idleProofEvery saves the folder most of the proofs that differ only in their time.
-	idleProofEvery = time.Second / 2
-)
+// advance moves the head, but never back.
+func (p *pulled) advance(to wal.Position) {
+	for {
+		if head := p.head.Load(); head.Zxid >= to.Zxid || p.head.CompareAndSwap(head, &to) {
+			return
+		}
+	}
+}
 
-// KeepConfirming implements Source.
+// confirmEvery is the pause between two confirmations.
+const confirmEvery = time.Second / 2
+
+// KeepConfirming implements Source. Meanwhile the tail receives the records.
 func (p *pulled) KeepConfirming(ctx context.Context, confirmed func(Proof)) {
-	var last Proof
-	for pause := time.Duration(0); wait.For(pause, ctx.Done()); {
-		proof, err := p.Confirm(ctx)
-		pause = confirmPause
-		switch {
-		case err != nil:
-			pause = idleProofEvery
-		case proof.Zxid != last.Zxid || proof.At.Sub(last.At) >= idleProofEvery:
-			last = proof
+	var receiving sync.WaitGroup
+	defer receiving.Wait()
+	receiving.Go(func() { p.tail.Run(ctx, p.reader, *p.head.Load(), p.advance) })
+	for again := true; again; again = wait.For(confirmEvery, ctx.Done()) {
+		if proof, err := p.Confirm(ctx); err == nil {
 			confirmed(proof)
 		}
 	}

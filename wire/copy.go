@@ -14,6 +14,7 @@ const (
 	CopyList     CopyPart = iota // the list of snapshots
 	CopySnapshot                 // a piece of a snapshot's file
 	CopyLog                      // committed records
+	CopyTail                     // the same, but the server waits for a moment if it has none
 )
 
 // CopyRequest is the record of OpCopy. The server keeps nothing between two requests.
@@ -34,7 +35,7 @@ func (m *CopyRequest) Append(dst []byte) []byte {
 // Decode reads the record.
 func (m *CopyRequest) Decode(r *Reader) {
 	*m = CopyRequest{Part: CopyPart(r.Int()), Zxid: r.Long(), Chain: r.Long(), Offset: r.Long(), Bytes: r.Int()}
-	if m.Part < CopyList || m.Part > CopyLog || m.Zxid < 0 || m.Offset < 0 || m.Bytes < 0 || m.Bytes > CopyBytesMax {
+	if m.Part < CopyList || m.Part > CopyTail || m.Zxid < 0 || m.Offset < 0 || m.Bytes < 0 || m.Bytes > CopyBytesMax {
 		r.Fail()
 	}
 }

@@ -20,8 +20,7 @@ const (
 	// sessionTimeout decides how soon a Reader leaves a server that is frozen, or whose disk does not answer.
 	sessionTimeout = 10 * time.Second
 	// stallMax is how long a server may be busy, or have a disk that is behind its tree.
-	stallMax   = 3 * time.Second
-	stallPause = 10 * time.Millisecond
+	stallMax = 3 * time.Second
 )
 
 // connection is a session at one server. It ends with its first socket, so that consecutive replies come from the same server,
@@ -97,7 +96,7 @@ var (
 func (c *connection) ask(ctx context.Context, q wire.CopyRequest, suffices func(*wire.CopyResponse) bool) (wire.CopyResponse, error) {
 	ctx, cancel := c.whileAlive(ctx)
 	defer cancel()
-	for began := time.Now(); ; wait.For(stallPause, ctx.Done()) {
+	for began := time.Now(); ; wait.For(time.Millisecond+time.Since(began)/4, ctx.Done()) {
 		res, err := c.zk.Copy(ctx, &q)
 		if !errors.Is(err, wire.ErrThrottledOp) && (err != nil || suffices == nil || suffices(&res)) {
 			return res, c.explain(err)

@@ -2,6 +2,8 @@ package pull
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -70,5 +72,41 @@ func TestDecodeRefusesWhatDoesNotContinue(t *testing.T) {
 	for _, data := range [][]byte{nil, good, s2.Encode(nil, nil), s2.Encode(nil, good[1:]), {0xff, 0xff, 0xff, 0xff, 7}} {
 		_, _, err = decode(data, wal.Position{})
 		require.ErrorIs(t, err, client.ErrProtocol)
+	}
+}
+
+func TestTailOutlivesTheServers(t *testing.T) {
+	cluster := embedded.StartCluster(t, 1)
+	ctx, c := t.Context(), clusterAt(cluster.Addresses())
+	r, err := Open(ctx, c, Options{})
+	require.NoError(t, err)
+	defer r.Close()
+	has, err := r.Holdings(ctx)
+	require.NoError(t, err)
+
+	var tail Tail
+	var last atomic.Int64
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	running.Go(func() { tail.Run(ctx, r, has.Head, func(p wal.Position) { last.Store(int64(p.Zxid)) }) })
+	zk := processes.Connect(t, client.Options{Servers: c})
+	for range 20 {
+		stat, err := zk.Put(ctx, "/a", nil, client.CreateOptions{})
+		require.NoError(t, err)
+		processes.Eventually(t, "the write has arrived", func() bool { return last.Load() >= stat.Mzxid })
+	}
+	remote.Close(zk)
+	cluster.Stop(0)
+
+	all, err := record.DecodeAll(tail.Read(has.Head), nil)
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, len(all), 20)
+	for i, after := range all[:len(all)-1] {
+		require.Nil(t, tail.Read(wal.Position{Zxid: after.Zxid, Chain: ^after.Chain}), "another history")
+		rest, err := record.DecodeAll(tail.Read(endOf(after)), nil)
+		require.NoError(t, err)
+		require.Equal(t, all[i+1], rest[0])
 	}
 }

@@ -91,6 +91,15 @@ func Open(ctx context.Context, cluster remote.Cluster, o Options) (*Reader, erro
 	return r, nil
 }
 
+// sibling returns a Reader with the same rights and a connection of its own, at first to the same server. It must be closed first.
+func (r *Reader) sibling(ctx context.Context) *Reader {
+	r.turn <- struct{}{}
+	s := &Reader{members: r.members, token: r.token, cluster: r.cluster, turn: make(chan struct{}, 1), last: r.last}
+	<-r.turn
+	s.current, _ = connect(ctx, s.members, s.last, s.token) // after a failure, its first call looks for a server
+	return s
+}
+
 // Close ends the Reader's sessions. No other call may be running.
 func (r *Reader) Close() {
 	if r.current != nil {

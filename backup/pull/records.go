@@ -23,8 +23,7 @@ func (r *Reader) Records(ctx context.Context, after wal.Position, through zxid.Z
 		if err != nil {
 			return err
 		}
-		last := records[len(records)-1]
-		after = wal.Position{Zxid: last.Zxid, Chain: last.Chain}
+		after = endOf(records[len(records)-1])
 		for len(records) > 0 && records[len(records)-1].Zxid > through {
 			records = records[:len(records)-1]
 		}
@@ -60,6 +59,8 @@ func (r *Reader) next(ctx context.Context, patience time.Duration, after wal.Pos
 	return raw, records, err
 }
 
+func endOf(r record.Record) wal.Position { return wal.Position{Zxid: r.Zxid, Chain: r.Chain} }
+
 func logAfter(p wal.Position, maxBytes int32) wire.CopyRequest {
 	return wire.CopyRequest{Part: wire.CopyLog, Zxid: int64(p.Zxid), Chain: int64(p.Chain), Bytes: maxBytes}
 }
@@ -79,7 +80,7 @@ func decode(data []byte, after wal.Position) (raw []byte, records []record.Recor
 		if !next.Zxid.Follows(after.Zxid) || next.Chain != record.NextChain(after.Chain, next.Zxid, next.Kind, next.Body()) {
 			return nil, nil, ErrOtherHistory
 		}
-		after = wal.Position{Zxid: next.Zxid, Chain: next.Chain}
+		after = endOf(next)
 	}
 	return raw, records, nil
 }

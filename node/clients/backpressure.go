@@ -28,8 +28,8 @@ import (
 //	                                                          Slowed                                        slowdown
 //	may its reply be encoded now?            read (read.go)   ReplyTurn                                     output, with a budget
 //
-// The other reasons concern the beginning of a connection (handshake.go) and its end (closing.go). After every pause,
-// the next step checks the limits again, so a needless wake-up is harmless.
+// The other reasons concern the beginning of a connection (handshake.go), its end (closing.go), and backups (copy.go).
+// After every pause, the next step checks the limits again, so a needless wake-up is harmless.
 //
 // A turn is a permit for costly work; see package budget. If a read that is queued behind a write needs a turn, the
 // connection does not pause; see answerDeferred.
@@ -56,6 +56,8 @@ func (c *Conn) deadlineOf(reason flowcontrol.Reason) time.Duration {
 		return c.s.host.Now() + c.s.loopToken.Grace()
 	case flowcontrol.Slowed:
 		return c.pace.Until()
+	case flowcontrol.NextRecord:
+		return c.in.At() + tailWaitMax
 	case flowcontrol.UnreadOutput:
 		return time.Duration(c.flow.ReaderDeadline())
 	default:

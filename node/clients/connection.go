@@ -68,10 +68,10 @@ type Conn struct {
 	tls     usage.TLSShare
 	copying *copying // nil unless the client has tried to copy the data
 	// stepTurns holds the permits for costly work, called turns, that a step waits for or uses; see package budget.
-	stepTurns   budget.Turns
-	repeatsRead bool          // the first request in the buffer has passed all checks, and waits in stepTurns
-	parked      bool          // the last step has ended with a pause
-	wakeAt      time.Duration // the deadline of that pause; 0 for none
+	stepTurns budget.Turns
+	repeats   bool          // the first request in the buffer has passed all checks, and waits in stepTurns, or for the files
+	parked    bool          // the last step has ended with a pause
+	wakeAt    time.Duration // the deadline of that pause; 0 for none
 
 	// Other goroutines read these without mu:
 	session     atomic.Uint64

@@ -2,10 +2,17 @@ package clients
 
 import (
 	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
+	"github.com/zabkeeper/zabkeeper/node/internal/worker"
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
 // Files reads the server's snapshots and log for clients (design note "Backups pull pieces"). Its caller holds no lock.
@@ -21,21 +28,49 @@ type Files interface {
 // copiesMax is how many pieces a server reads at a time. Further clients are told to ask again.
 const copiesMax = 2
 
+// tailWaitMax is how long a request for wire.CopyTail waits for a record. The connection's later requests wait too.
+const tailWaitMax = time.Second / 2
+
 // copying is the state of a connection that copies the data.
 type copying struct {
 	invitation string // of the token that it has proved
 	logged     bool
-	// The reply to the first request in the buffer, if isReady is set:
-	isReady bool
-	body    []byte
-	code    wire.ErrorCode
+
+	// The first request in the buffer:
+	body  []byte
+	code  wire.ErrorCode
+	after zxid.Zxid // it waits for the record after this one
 }
 
-// awaitsFiles reports whether a request needs a call of consultFiles before it can be handled.
-func (c *Conn) awaitsFiles(payload []byte) bool {
-	if len(payload) < wire.RequestHeaderBytes || c.copying != nil && c.copying.isReady {
-		return false
+// tails are the connections that wait for the next record.
+type tails struct {
+	count   atomic.Int32 // saves the event loop the lock
+	mu      sync.Mutex
+	waiting []*Conn
+}
+
+func (t *tails) add(c *Conn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !slices.Contains(t.waiting, c) {
+		t.waiting = append(t.waiting, c)
+		t.count.Add(1)
 	}
+}
+
+// wake is called after the event loop has applied records.
+func (t *tails) wake() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range t.waiting {
+		c.socket.Wake()
+	}
+	t.waiting = nil
+	t.count.Store(0)
+}
+
+// needsFiles reports whether a request needs a call of consultFiles before it can be handled.
+func needsFiles(payload []byte) bool {
 	op := pipeline.OpOf(payload)
 	return op == wire.OpCopy || op == wire.OpAuth && backupProof(payload[wire.RequestHeaderBytes:]) != nil
 }
@@ -50,13 +85,13 @@ func backupProof(body []byte) []byte {
 	return p.Auth
 }
 
-// consultFiles prepares the reply to a request. It may wait for the disk, so the caller holds no lock.
-func (c *Conn) consultFiles(payload []byte) {
+// consultFiles prepares the reply to a request, or returns false if that should wait for the next record. It may wait for the
+// disk, so the caller holds no lock.
+func (c *Conn) consultFiles(payload []byte) (isReady bool) {
 	if c.copying == nil {
 		c.copying = new(copying)
 	}
 	p, files, body := c.copying, c.s.opt.Files, payload[wire.RequestHeaderBytes:]
-	p.isReady, p.body, p.code = true, nil, wire.OK
 	isLogin := pipeline.OpOf(payload) == wire.OpAuth
 	if isLogin {
 		p.invitation = files.BackupInvitation(c.session.Load(), backupProof(body))
@@ -64,14 +99,43 @@ func (c *Conn) consultFiles(payload []byte) {
 	hasToken := p.invitation != "" && files.AdmitsBackup(p.invitation) // a lease may end at any time
 	c.mu.Lock()
 	c.client.SetBackupToken(hasToken)
+	isClosing := c.stage >= flushing
 	c.mu.Unlock()
-	if !isLogin {
-		p.body, p.code = c.readPiece(body)
+	if isLogin {
+		return true
 	}
+	var q wire.CopyRequest
+	var res wire.CopyResponse
+	res, p.code = c.readPiece(body, &q)
+	if p.code != wire.OK {
+		p.body = nil
+		return true
+	}
+	p.body, p.after = res.Append(nil), zxid.Zxid(q.Zxid)
+	return q.Part != wire.CopyTail || res.Zxid > q.Zxid || isClosing || c.s.host.Now() >= c.in.At()+tailWaitMax
 }
 
-func (c *Conn) readPiece(body []byte) ([]byte, wire.ErrorCode) {
-	var q wire.CopyRequest
+// awaitRecord pauses the connection until the server has applied another record, or for at most tailWaitMax.
+func (c *Conn) awaitRecord() worker.State {
+	c.s.state.RLock()
+	defer c.s.state.RUnlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.s.state.Current().Zxid > c.copying.after || c.stage >= flushing {
+		return worker.Again
+	}
+	c.s.tails.add(c)
+	return c.pause(flowcontrol.NextRecord)
+}
+
+// takePiece gives a request the reply that consultFiles has prepared.
+func (c *Conn) takePiece(r *pipeline.Request) {
+	r.Body, r.Code, c.copying.body = c.copying.body, c.copying.code, nil
+	r.At = c.s.host.Now() // a wait for the next record would distort the server's latencies
+}
+
+// readPiece decodes a request into q, and answers it.
+func (c *Conn) readPiece(body []byte, q *wire.CopyRequest) (res wire.CopyResponse, code wire.ErrorCode) {
 	r := wire.NewReader(body)
 	q.Decode(&r)
 	c.mu.Lock()
@@ -80,21 +144,21 @@ func (c *Conn) readPiece(body []byte) ([]byte, wire.ErrorCode) {
 	c.mu.Unlock()
 	switch {
 	case code != wire.OK:
-		return nil, code
+		return res, code
 	case !r.OK():
-		return nil, r.Code()
+		return res, r.Code()
 	}
 	defer c.s.copies.Add(-1)
 	if c.s.copies.Add(1) > copiesMax {
-		return nil, wire.ErrThrottledOp
+		return res, wire.ErrThrottledOp
 	}
-	res, err := c.s.opt.Files.Copy(&q)
+	res, err := c.s.opt.Files.Copy(q)
 	if code, ok := errors.AsType[wire.ErrorCode](err); ok {
-		return nil, code
+		return res, code
 	}
 	if err != nil {
 		c.s.log.Refuse(clientlog.CopyFailed, c.client.Remote(), clientlog.Details{Cause: err})
-		return nil, wire.ErrSystem
+		return res, wire.ErrSystem
 	}
 	if len(res.Data) > 0 && (!c.copying.logged || q.Part == wire.CopySnapshot && q.Offset == 0) {
 		c.copying.logged = true
@@ -102,12 +166,5 @@ func (c *Conn) readPiece(body []byte) ([]byte, wire.ErrorCode) {
 			Bool("token", c.copying.invitation != "").Msg("a client copies the data")
 	}
 	res.ByAddress = byAddress
-	return res.Append(nil), wire.OK
-}
-
-// forgetReply is called after each request.
-func (p *copying) forgetReply() {
-	if p != nil {
-		p.isReady, p.body = false, nil
-	}
+	return res, wire.OK
 }

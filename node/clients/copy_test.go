@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/flowcontrol"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -56,4 +57,39 @@ func TestWhoGetsACopy(t *testing.T) {
 			require.Equal(t, test.want, strings.Join(client.replies(), " "))
 		})
 	}
+}
+
+// emptyLog has the position of a server's state, and no records.
+type emptyLog struct {
+	noFiles
+	srv **server
+}
+
+func (l emptyLog) Copy(*wire.CopyRequest) (wire.CopyResponse, error) {
+	return wire.CopyResponse{Zxid: int64((*l.srv).service.state.Current().Zxid)}, nil
+}
+
+func TestTailWaitsForTheNextRecord(t *testing.T) {
+	var srv *server
+	srv = newServer(t, func(o *Options) { o.Files = emptyLog{srv: &srv} })
+	backup, writer := srv.connected(), srv.connected()
+	backup.write(wire.XidAuth, wire.OpAuth, (&wire.AuthPacket{Scheme: []byte(wire.SchemeBackup), Auth: []byte("valid")}).Append(nil))
+	ask := func(xid int32) {
+		backup.write(xid, wire.OpCopy, (&wire.CopyRequest{Part: wire.CopyTail, Zxid: int64(srv.service.state.Current().Zxid)}).Append(nil))
+		srv.settle()
+		wantPause(t, backup, flowcontrol.NextRecord)
+	}
+
+	ask(1)
+	require.Equal(t, []string{"-4:0"}, backup.replies())
+	writer.write(1, wire.OpCreate, create("/a", 1))
+	srv.settle()
+	require.Equal(t, []string{"1:0"}, backup.replies())
+
+	ask(2)
+	srv.now += tailWaitMax
+	backup.Wake()
+	srv.settle()
+	require.Equal(t, []string{"2:0"}, backup.replies())
+	require.Zero(t, backup.conn.stats.Latest().LastLatency)
 }

@@ -29,8 +29,8 @@ func (c *Conn) serve() worker.State {
 		return c.receive()
 	}
 	c.active.Store(true)
-	if c.awaitsFiles(payload) {
-		c.consultFiles(payload)
+	if c.repeats && needsFiles(payload) && !c.consultFiles(payload) {
+		return c.awaitRecord()
 	}
 	accepts, reads := c.prepare(payload)
 	if !accepts {
@@ -136,9 +136,6 @@ func (c *Conn) requests() worker.State {
 		if n > 0 && !c.stateLocked && c.checksParents(payload) {
 			return worker.Again // begin a new step, which locks the state
 		}
-		if c.awaitsFiles(payload) {
-			return worker.Again // begin a new step, which holds no lock yet
-		}
 		if !ok {
 			c.dialect.RefuseFrame(c.in.Bytes(), true)
 			return c.endRequests()
@@ -150,7 +147,7 @@ func (c *Conn) requests() worker.State {
 		if !reserved {
 			return c.endRequests()
 		}
-		if !c.repeatsRead {
+		if !c.repeats {
 			if reason := c.requestMustWait(payload); reason != flowcontrol.None {
 				return c.pause(reason)
 			}
@@ -158,11 +155,13 @@ func (c *Conn) requests() worker.State {
 				c.stats.Request(payload)
 			}
 		}
-		c.repeatsRead = !c.request(payload)
-		if c.repeatsRead {
+		c.repeats = !c.request(payload)
+		if c.repeats && needsFiles(payload) {
+			return worker.Again // begin a new step, which holds no lock yet
+		}
+		if c.repeats {
 			return c.pause(flowcontrol.ReplyTurn)
 		}
-		c.copying.forgetReply()
 		c.in.Skip(c.in.Need())
 		c.s.large.Release(&c.large)
 	}
@@ -175,8 +174,8 @@ func (c *Conn) endRequests() worker.State {
 	return c.endInput()
 }
 
-// request handles one request. It returns false for a read that must wait for a turn at the budget for long replies.
-// The caller must pass that read again later. mu is held.
+// request handles one request. It returns false for a read that must wait for a turn at the budget for long replies,
+// and for a request that needs the files. The caller must pass that request again later. mu is held.
 func (c *Conn) request(payload []byte) (handled bool) {
 	if c.stage == leaving {
 		return true
@@ -211,6 +210,9 @@ func (c *Conn) request(payload []byte) (handled bool) {
 		c.enqueue(&r)
 		c.s.syncs.add(c)
 	case wire.ClassConnection:
+		if !c.repeats && needsFiles(payload) {
+			return false
+		}
 		c.connectionRequest(&r, body)
 	case wire.ClassUnknown:
 		r.Code = wire.ErrUnimplemented
@@ -223,7 +225,7 @@ func (c *Conn) request(payload []byte) (handled bool) {
 // count. mu is held.
 func (c *Conn) waitedTooLong(op wire.OpCode) bool {
 	slowed, changedAt := c.pace.Slowed()
-	if slowed || admission.NeverRefused(op) { // slowdowns promise that no request fails
+	if slowed || admission.NeverRefused(op) || op == wire.OpCopy { // slowdowns promise that no request fails, and a copy may ask to wait
 		return false
 	}
 	since := max(c.in.At(), time.Duration(c.s.releasedAt.Load()), changedAt)
@@ -249,7 +251,7 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 	case wire.OpSetReplyLimit:
 		r.Body = body
 	case wire.OpCopy:
-		r.Body, r.Code = c.copying.body, c.copying.code
+		c.takePiece(r)
 	default: // whoAmI is answered later, in the order of the requests
 	}
 	if !answered {

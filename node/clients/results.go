@@ -237,6 +237,9 @@ func (s *Service) Flush(busy bool) {
 	s.events.Flush()
 	s.batch.writtenBytes.Flush()
 	s.batch.at = 0
+	if s.tails.count.Load() > 0 {
+		s.tails.wake()
+	}
 	switch {
 	case len(s.batch.dirty) == 0:
 		return

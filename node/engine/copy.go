@@ -46,7 +46,7 @@ func (e *Engine) Copy(q *wire.CopyRequest) (res wire.CopyResponse, err error) {
 	case wire.CopySnapshot:
 		res.Snapshots = []wire.SnapshotEntry{{Zxid: q.Zxid}}
 		res.Data, res.Snapshots[0].Bytes, err = e.disk.ReadSnapshot(zxid.Zxid(q.Zxid), q.Offset, int64(q.Bytes))
-	case wire.CopyLog:
+	case wire.CopyLog, wire.CopyTail:
 		res.Data, err = e.readCommitted(wal.Position{Zxid: zxid.Zxid(q.Zxid), Chain: uint64(q.Chain)}, applied, int(q.Bytes))
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, wal.ErrTrimmed) {

@@ -50,6 +50,8 @@ func (p *puller) next() {
 		q.Part, q.Zxid, q.Offset = wire.CopySnapshot, p.wanted.Zxid, int64(len(p.file))
 	case p.lacksLog || random.IntN(50) == 0:
 		q.Part = wire.CopyList
+	case q.Bytes%2 == 0:
+		q.Part = wire.CopyTail
 	}
 	onReply := func(_ *call, h wire.ReplyHeader, r *wire.Reader) { p.onReply(q.Part, h.Err, r) }
 	p.c.send(&call{kind: "copy", onReply: onReply}, wire.OpCopy, q.Append(nil))

@@ -28,6 +28,8 @@ const (
 	WatchTurn // other connections are renewing or dropping many watches
 	ReplyTurn // other connections are encoding long replies, or unread replies use too much memory
 
+	NextRecord // a backup has all records, and has asked for the next
+
 	Reasons // the number of reasons
 )
 
@@ -79,6 +81,8 @@ var rules = [Reasons]Rule{
 
 	WatchTurn: {Name: "turn for watches", EndsAt: Granted, Alive: true},
 	ReplyTurn: {Name: "turn for replies", EndsAt: Granted, Alive: true},
+
+	NextRecord: {Name: "next record", EndsAt: Granted, Timed: true, Alive: true},
 }
 
 // Rule returns the reason's row of the table.

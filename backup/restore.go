@@ -69,9 +69,6 @@ func (r *Restore) CheckCluster(ctx context.Context, state Loaded, to Target) err
 	}
 	members := to.askMembers(ctx)
 	r.noteFormat(state, members)
-	if len(members) > 0 {
-		r.noteNames(ctx, to, members[0].Address)
-	}
 	if state.ArchivedCluster() != "" {
 		zk, err := to.Dial(ctx)
 		if err != nil {
@@ -126,19 +123,6 @@ func (r *Restore) noteFormat(state Loaded, members []*remote.Self) {
 
 const format3StaysOff = "the backup has data format 3, which is off in this cluster and stays off; " +
 	"if ClickHouse needs it, run 'zabkeeper node format 3'"
-
-// noteNames reports if this cluster may give Kerberos clients different rights than the backup's cluster did. It
-// asks only the server at the given address, which has just replied, so that an unresponsive server cannot delay the
-// restore.
-func (r *Restore) noteNames(ctx context.Context, to Target, address string) {
-	self := to.Asker.Server(ctx, address).Self
-	if self == nil {
-		return
-	}
-	if note := self.NoteOnNames(); note != "" {
-		r.Report(note)
-	}
-}
 
 // checkNotPresent refuses the newest state of a source that follows the target cluster, because that state already
 // has the mistake that the user wants to undo. It also refuses if the server does not say which cluster it belongs to.

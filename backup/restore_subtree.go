@@ -35,7 +35,6 @@ func (r *Restore) Subtree(ctx context.Context, state Loaded, to Target, root str
 	if err := r.checkNotPresent(ctx, state, to, zk.Server()); err != nil {
 		return nil, outlook, err
 	}
-	r.noteNames(ctx, to, zk.Server())
 	count, outlook, err = r.restoreSaved(ctx, zk, saved, changed)
 	if err != nil && !r.DryRun {
 		err = fmt.Errorf("%s is not fully restored: %w; %s", root, err, AdviseRetry(err, "run this again to do the rest"))

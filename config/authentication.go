@@ -30,13 +30,8 @@ type SASL struct {
 
 	AuthToLocal       string `toml:"auth_to_local"`
 	KeepUnmappedNames bool   `toml:"keep_unmapped_names"`
-	// EarlierLogins is set for an upgraded server whose zoo.cfg has not yet confirmed the auth_to_local rules. The
-	// server then behaves like version 0.7.0: it refuses clients of other Kerberos realms, and puts unmapped names into
-	// new ACLs.
-	EarlierLogins bool
-	// InheritsLogins is set if a zoo.cfg lacks kerberos.keepUnmappedNames. The server then does what its cluster does, whatever
-	// KeepUnmappedNames says.
-	InheritsLogins bool
+	// NamesByDefault is set if a zoo.cfg lacks kerberos.keepUnmappedNames.
+	NamesByDefault bool
 
 	misplaced Problems // see MisplacedSettings
 }

@@ -100,7 +100,6 @@ func (z *zooCfg) disableInTLS(item property) {
 	}
 	z.checkAlgorithm(item)
 	names12 := strings.EqualFold(item.value, "TLSv1.2")
-	c.JavaLimitsTLS = c.JavaLimitsTLS || names12 || namesSuite
 	for _, use := range []*Certificates{&c.TLS.Certificates, &c.ServerTLS.Certificates, &c.HTTPTLS.Certificates, &c.AdminTLS.Certificates} {
 		if namesSuite && len(use.Ciphers) == 0 {
 			use.Ciphers = slices.Clone(remaining)

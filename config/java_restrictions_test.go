@@ -58,18 +58,15 @@ func TestSecurityPropertiesAreObeyedOrUnmet(t *testing.T) {
 	require.Empty(t, c.Unmet, "Java's own lists")
 	require.Equal(t, "1.2", c.TLS.VersionMin)
 	require.Empty(t, c.TLS.Ciphers)
-	require.False(t, c.JavaLimitsTLS)
 
 	c = load(withClientTLS, disabled+"TLSv1, TLSv1.2")
 	require.Empty(t, c.Unmet)
 	require.Equal(t, []string{"1.3", "1.3"}, []string{c.TLS.VersionMin, c.ServerTLS.VersionMin})
-	require.True(t, c.JavaLimitsTLS)
 
 	c = load(withClientTLS, disabled+"CBC, ECDHE_RSA")
 	require.Empty(t, c.Unmet)
 	require.ElementsMatch(t, []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
 		tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256}, c.TLS.CipherSuites())
-	require.True(t, c.JavaLimitsTLS)
 
 	for _, entry := range []string{disabled + "TLSv1.3", disabled + "AES_128_GCM", disabled + "x25519", disabled + "RSA keySize < 2048",
 		"jdk.certpath.disabledAlgorithms=EC keySize < 384"} {

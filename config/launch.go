@@ -19,11 +19,6 @@ type Launch struct {
 	// Lenient skips options that cannot be evaluated, instead of returning an error. It is for comparing the
 	// results of JavaSettings, and not for starting a server.
 	Lenient bool
-	// EarlierLogins is set if the server has run with version 0.7.0 or an earlier one; see SASL.EarlierLogins.
-	EarlierLogins bool
-	// MappedLogins is set if the server's cluster gives Kerberos clients only the names that auth_to_local maps them
-	// to. New clusters do that, and so do clusters that have replaced ZooKeeper.
-	MappedLogins bool
 	// Staged has files that are about to be installed, for a check; nil for none.
 	Staged *staging.Folder `json:"-"`
 	// TextOnly is for a check; see Config.TextOnly.

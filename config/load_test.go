@@ -50,20 +50,16 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.DataSet] = true
 	reached[&c.EnforceAuthSet] = true
 	reached[&c.AccessFileSet] = true
+	reached[&c.AdvertiseSet] = true
 	reached[&c.SnapshotCountSet] = true
 	reached[&c.SnapshotBytesSet] = true
 	reached[&c.ResultHistoryBytesSet] = true
 	reached[&c.NoAutocreate] = true // only a zoo.cfg sets it
 	reached[&c.ServerLogin] = true  // only a zoo.cfg sets it
 	reached[&c.PreferIPv4] = true   // only a zoo.cfg sets it
-	reached[&c.JavaLimitsTLS] = true
-	reached[&c.EnforceQuotaSet] = true
-	reached[&c.JoinWithoutTokenSet] = true
-	reached[&c.IgnoredWords] = true
 	reached[&c.Unmet] = true
 	reached[&c.RoleKeys] = true
-	reached[&c.SASL.InheritsLogins] = true // only a zoo.cfg sets it
-	reached[&c.SASL.EarlierLogins] = true  // the data directory decides it
+	reached[&c.SASL.NamesByDefault] = true // only a zoo.cfg sets it
 	reached[&c.TextOnly] = true            // only a check sets it
 	for _, s := range c.settings() {
 		reached[s.field] = true
@@ -245,8 +241,7 @@ func parse(name string, text []byte) (*Config, error) {
 		return nil, err
 	}
 	c.Numbered, c.TLS.ClientsSet = false, false
-	c.DataSet = false
-	c.EnforceQuotaSet, c.TLS.UnifiedSet = false, false
+	c.DataSet, c.AdvertiseSet = false, false
 	c.SnapshotCountSet = false
 	c.SnapshotBytesSet = false
 	c.ResultHistoryBytesSet = false

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
-	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 )
 
 const (
@@ -19,9 +18,8 @@ const (
 
 // kerberosNames sets how Kerberos principals are mapped to user names (the auth_to_local rules).
 //
-// Versions up to 0.7.0 ignored the rules. A server therefore still starts if it cannot parse them, and its clients keep
-// the rights of their unmapped names. An upgraded server applies the rules only once the zoo.cfg has keepUnmappedKey,
-// which no file written for those versions has (design note "Kerberos principals keep their rights").
+// Rules that it cannot parse are ignored, which admits fewer clients. They are a mistake only together with keepUnmappedKey, which
+// confirms them (design note "Kerberos principals keep their rights").
 func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	s := &z.config.SASL
 	if s.Keytab == "" {
@@ -32,9 +30,8 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 	if written.key != nil {
 		s.AuthToLocal = written.value
 	}
-	s.InheritsLogins = !z.has(keepUnmappedKey)
-	s.KeepUnmappedNames = z.isOn(keepUnmappedKey) || s.InheritsLogins && !z.mappedLogins
-	s.EarlierLogins = z.earlierLogins && s.InheritsLogins
+	s.NamesByDefault = !z.has(keepUnmappedKey)
+	s.KeepUnmappedNames = z.isOn(keepUnmappedKey)
 	rules, err := authtolocal.Parse(s.AuthToLocal)
 	renames := len(rules) > 0 && s.AuthToLocal != authtolocal.Default
 	lenient := z.lenientRemoval()
@@ -47,20 +44,12 @@ func (z *zooCfg) kerberosNames(read func(string) ([]byte, error)) {
 		s.AuthToLocal = ""
 		z.warn(written.property, "all rules are ignored, and clients of other realms are refused, because ZooKeeper reads "+lenient+" as off",
 			"write exactly "+lenient+"=true; without that line, clients get ZooKeeper's longer names, and your ACLs must contain those")
-	case s.EarlierLogins && len(rules) > 0:
-		z.warn(z.values[jaasKey].property, "this cluster may have run with 0.7.0 or earlier, so the server refuses other realms, unlike ZooKeeper; "+
-			"its clients keep their unmapped names, and also get the permissions of those from "+authToLocalKey,
-			"to change that, finish the upgrade, "+realms.Advice)
 	case written.key == nil && !z.has(keepUnmappedKey):
 		z.warn(z.values[jaasKey].property, trustedRealms+", as in ZooKeeper",
 			"write "+authToLocalKey+"=DEFAULT to confirm that; once no ZooKeeper reads this file, an empty value admits only the server's realm")
-	case renames && s.InheritsLogins && z.mappedLogins:
-		z.warn(written.property, trustedRealms+", and get only their mapped names, as in ZooKeeper; "+
-			"with this file, version 0.8.0 and clusters that 0.9.0 or earlier has founded also grant the rights of unmapped names",
+	case renames && s.NamesByDefault:
+		z.warn(written.property, trustedRealms+", and get only their mapped names, as in ZooKeeper",
 			"write "+keepUnmappedKey+"=false to confirm ZooKeeper's rights, or true if your ACLs or superUser have unmapped names")
-	case renames && !z.has(keepUnmappedKey):
-		z.warn(written.property, trustedRealms+"; unlike in ZooKeeper, those of the server's realm also keep the rights of their unmapped names",
-			realms.Advice)
 	}
 	z.checkDefaultRealm(read)
 }

@@ -14,18 +14,18 @@ func TestKerberosNamesInZooCfg(t *testing.T) {
 		keep         bool
 		warning      string
 	}{
-		{"", "DEFAULT", true, "every realm that the KDC trusts"},
-		{"security.auth_to_local=DEFAULT", "DEFAULT", true, ""},
-		{"security.auth_to_local=", "", true, ""},
-		{"security.auth_to_local=" + rule, rule, true, "unmapped name"},
-		{"security.auth_to_local=" + rule + "\nkerberos.keepUnmappedNames=false", rule, false, ""},
-		{"security.auth_to_local=x", "x", true, "all rules are ignored"},
-		{"zookeeper.security.auth_to_local=" + rule, "DEFAULT", true, "ignored, as in ZooKeeper"},
-		{"zookeeper.security.auth_to_local=\nsecurity.auth_to_local=" + rule, "", true, "obeys it"},
-		{"zookeeper.security.auth_to_local=DEFAULT\nsecurity.auth_to_local=", "", true, "precedence"},
-		{"zookeeper.kerberos.removeRealmFromPrincipal=true\nsecurity.auth_to_local=" + rule, "", true, "all rules are ignored"},
-		{"kerberos.removeHostFromPrincipal=True\nsecurity.auth_to_local=" + rule, "", true, "all rules are ignored"},
-		{"kerberos.removeRealmFromPrincipal=true", "DEFAULT", true, "the default realm S"},
+		{"", "DEFAULT", false, "every realm that the KDC trusts"},
+		{"security.auth_to_local=DEFAULT", "DEFAULT", false, ""},
+		{"security.auth_to_local=", "", false, ""},
+		{"security.auth_to_local=" + rule, rule, false, "unmapped name"},
+		{"security.auth_to_local=" + rule + "\nkerberos.keepUnmappedNames=true", rule, true, ""},
+		{"security.auth_to_local=x", "x", false, "all rules are ignored"},
+		{"zookeeper.security.auth_to_local=" + rule, "DEFAULT", false, "ignored, as in ZooKeeper"},
+		{"zookeeper.security.auth_to_local=\nsecurity.auth_to_local=" + rule, "", false, "obeys it"},
+		{"zookeeper.security.auth_to_local=DEFAULT\nsecurity.auth_to_local=", "", false, "precedence"},
+		{"zookeeper.kerberos.removeRealmFromPrincipal=true\nsecurity.auth_to_local=" + rule, "", false, "all rules are ignored"},
+		{"kerberos.removeHostFromPrincipal=True\nsecurity.auth_to_local=" + rule, "", false, "all rules are ignored"},
+		{"kerberos.removeRealmFromPrincipal=true", "DEFAULT", false, "the default realm S"},
 	} {
 		c, _, warnings, err := parseZooCfg("z", []byte("dataDir=/data\nclientPort=2181\n"+jaasKey+"=jaas.conf\n"+test.lines), files)
 		require.NoError(t, err)
@@ -42,31 +42,4 @@ func TestKerberosNamesInZooCfg(t *testing.T) {
 func TestUnreadableRulesDoNotRestoreUnmappedNames(t *testing.T) {
 	_, _, err := parseZooCfgWith(jaasKey + "=etc/krb.conf\nsecurity.auth_to_local=x\nkerberos.keepUnmappedNames=false\n")
 	require.ErrorContains(t, err, "cannot read a rule")
-}
-
-func TestUpgradedServerWaitsForConfirmedRules(t *testing.T) {
-	const rule = "security.auth_to_local=RULE:[1:$1]\n"
-	for _, test := range []struct {
-		lines   string
-		earlier bool
-		warning string
-	}{
-		{"", true, "refuses other realms"},
-		{rule, true, "refuses other realms"},
-		{"security.auth_to_local=", true, ""},
-		{"kerberos.keepUnmappedNames=true", false, ""},
-		{rule + "kerberos.keepUnmappedNames=false", false, ""},
-	} {
-		z := newZooCfg("z")
-		z.earlierLogins = true
-		text := "dataDir=/data\nclientPort=2181\n" + jaasKey + "=jaas.conf\n" + test.lines
-		c, _, warnings, err := z.parse([]byte(text), readerOf(map[string]string{"jaas.conf": krbFile}), nil)
-		require.NoError(t, err)
-		require.Equal(t, test.earlier, c.SASL.EarlierLogins, test.lines)
-		if test.warning == "" {
-			require.Empty(t, warnings, test.lines)
-		} else {
-			require.ErrorContains(t, Problems(warnings), test.warning)
-		}
-	}
 }

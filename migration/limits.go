@@ -40,17 +40,6 @@ func (l Limits) Warnings(demands preflight.Demands) (all []string) {
 	return all
 }
 
-// NoteOnNames returns a note if these servers may map Kerberos principals to different user names than the source did,
-// which would give those users different rights. Otherwise it returns "".
-func (l Limits) NoteOnNames() string {
-	for _, self := range l {
-		if note := self.NoteOnNames(); note != "" {
-			return note
-		}
-	}
-	return ""
-}
-
 // HideAddresses reports whether one of these servers shows ZooKeeper's clients no addresses of its members. Curator then keeps
 // the servers that it has.
 func (l Limits) HideAddresses() bool {

@@ -41,7 +41,7 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 		if err != nil {
 			return nil, "", nil, err
 		}
-		if namesZero := f.IDSet && t.HasZero(); !namesZero && (textOnly || !awaitsUpgrade(t)) {
+		if namesZero := f.IDSet && t.HasZero(); !namesZero {
 			return t, "", t.Warnings, nil
 		}
 	}
@@ -78,7 +78,7 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 	}
 	p.keepDataDirectory()
 	if err != nil {
-		warnings, err = p.withUpgrade(ctx, warnings, err)
+		warnings, err = p.withUpgrade(warnings, err)
 		return t, "", warnings, err
 	}
 	warnings = append(warnings, p.rejoinWarning()...)
@@ -92,7 +92,7 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 	} else {
 		more = append(more, ProblemsIn(p.whyNoBootstrap())...)
 	}
-	mistakes = slices.Concat(mistakes, ProblemsIn(p.refuseEmptyAmongZooKeepers(ctx)), ProblemsIn(p.checkLateWrites()))
+	mistakes = slices.Concat(mistakes, ProblemsIn(p.refuseEmptyAmongZooKeepers(ctx)), ProblemsIn(p.checkLateWrites()), ProblemsIn(p.checkRealms()))
 	if err != nil {
 		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "the server cannot take the place of ZooKeeper: " + err.Error()})
 	}
@@ -110,7 +110,7 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 	if len(mistakes) > 0 { // they include any earlier error
 		err = mistakes
 	}
-	warnings, err = p.withUpgrade(ctx, append(warnings, more...), err)
+	warnings, err = p.withUpgrade(append(warnings, more...), err)
 	if err == nil && survey != nil {
 		data = p.describeReplacement(survey)
 	}

@@ -38,7 +38,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	}
 	o := p.nodeOptions(zerolog.Nop())
 	files := &encryption.Keys{Config: c, Log: zerolog.Nop(), Strict: true}
-	logins, loginsErr := nodeoptions.Logins(c, nil)
+	logins, loginsErr := nodeoptions.Logins(c)
 	if loginsErr == nil {
 		loginsErr = checkKeys(logins)
 	}

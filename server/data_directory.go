@@ -21,6 +21,9 @@ import (
 // error, so the caller must always close a lock that is not nil.
 func (p *process) prepare(ctx context.Context, o *node.Options, ports *ports) (io.Closer, error) {
 	c := p.Config
+	if err := p.checkRealms(); err != nil {
+		return nil, err
+	}
 	if err := p.keepFromBootstrap(o); err != nil {
 		return nil, err
 	}
@@ -32,10 +35,10 @@ func (p *process) prepare(ctx context.Context, o *node.Options, ports *ports) (i
 	}
 	lock, err := p.openDataDirs(o)
 	if err == nil {
-		err = p.noteEarlierLogins()
+		err = p.replaceZooKeeper(ctx, o, ports)
 	}
 	if err == nil {
-		err = p.replaceZooKeeper(ctx, o, ports)
+		err = p.markRealms()
 	}
 	if err == nil {
 		err = directoriesOf(c).NoteFounding()

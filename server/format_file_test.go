@@ -20,7 +20,7 @@ func (stop stopWhenServing) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-func TestOnlyTheSourceVersionMakesDataEarly(t *testing.T) {
+func TestFormatFileNamesTheSourceVersion(t *testing.T) {
 	shown := product.Version
 	t.Cleanup(func() { product.Version = shown })
 	product.Version = "0.0.0-next"
@@ -30,8 +30,7 @@ func TestOnlyTheSourceVersionMakesDataEarly(t *testing.T) {
 	version, _ := lastVersion(data)
 	require.Equal(t, product.SourceVersion(), version)
 
-	for source, early := range map[string]bool{"0.4.0": true, "0.10.0": false, "0.40.0": false, "": false} {
-		writeFiles(t, data, map[string]string{"format": "format 2\nwritten by zabkeeper " + source + "\n"})
-		require.Equal(t, early, lastUsedUpTo07(data), source)
-	}
+	writeFiles(t, data, map[string]string{"format": "format 2\nwritten by zabkeeper 0.4.0\n"})
+	_, _, isEarlier := earlierRelease(data)
+	require.True(t, isEarlier)
 }

@@ -13,10 +13,9 @@ import (
 )
 
 // checkAuthToLocal returns an error if the rules that map principals to names are invalid, because the server would
-// ignore such rules. The exception is a server that was upgraded from a release that did not support the rules. It has
-// always ignored them, so it gets only the warning from loading the settings.
+// ignore such rules.
 func checkAuthToLocal(s *config.SASL) error {
-	if _, err := authtolocal.Parse(s.AuthToLocal); err != nil && !s.EarlierLogins {
+	if _, err := authtolocal.Parse(s.AuthToLocal); err != nil {
 		return config.Problems{{Value: "security.auth_to_local", What: err.Error(), Fix: "correct the rule"}}
 	}
 	return nil

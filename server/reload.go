@@ -248,7 +248,7 @@ const unusableKeys = "the server could not start with these files"
 
 // openKeys returns an error if a certificate, secret or keytab of the settings would prevent a start.
 func (p *Plan) openKeys() error {
-	if _, err := nodeoptions.Logins(p.Config, nil); err != nil {
+	if _, err := nodeoptions.Logins(p.Config); err != nil {
 		return err
 	}
 	if p.Table == nil { // the server has yet to join

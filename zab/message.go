@@ -23,7 +23,7 @@ const (
 	Proposal     Kind = leaderport.Proposal     // both: Prev, Runs, Commit; without Runs also Chain
 	Acknowledge  Kind = leaderport.Acknowledge  // both: Zxid, cumulative
 	Commit       Kind = leaderport.Commit       // L: Zxid, cumulative
-	UpToDate     Kind = leaderport.UpToDate     // L: Zxid, the record to apply before serving clients; AdoptsNothing
+	UpToDate     Kind = leaderport.UpToDate     // L: Zxid, the record to apply before serving clients
 	Ping         Kind = leaderport.Ping         // L: Seq, Time, Commit
 	Pong         Kind = leaderport.Pong         // F: Seq, Time, Zxid (durable); without Seq and Time it answers Arriving
 	ReadRequest  Kind = leaderport.ReadRequest  // F: Seq
@@ -58,9 +58,6 @@ type Message struct {
 	Accepted zxid.Epoch // the highest epoch that the sender has promised
 	Vote     bool       // the sender has promised Epoch to the receiver, and not to another server
 	Blank    bool       // the sender has no history, and belongs to no cluster
-	// AdoptsNothing says that the leader obeys rule renewal-adopts-nothing. Every leader sets it, because a follower of
-	// 0.16.0 sends its lost writes again only then.
-	AdoptsNothing bool
 	// Format is the newest data format that the sender reads; 0 from releases before 0.9.0.
 	Format uint8
 	// Seq numbers an offer, a ping or a round of reads, and the reply repeats it. In HandOver it is the successor.

@@ -194,7 +194,7 @@ func (c *Core) maybeUpToDate(l *link) {
 	}
 	l.stage = upToDate
 	l.serveFrom = c.committed
-	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed, AdoptsNothing: true})
+	c.send(l.id, Message{Kind: UpToDate, Epoch: c.epoch, Zxid: c.committed})
 	c.bindNewDirectory(l)
 }
 

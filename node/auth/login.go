@@ -83,10 +83,10 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 	superUsers := p.Policy().SASLSuperUsers
 	isSuper := slices.Contains(superUsers, name)
 	if aliased, ok := l.conversation.(sasl.Aliased); ok {
-		if alias, mayBeSuper := aliased.Alias(); alias != "" {
+		if alias := aliased.Alias(); alias != "" {
 			// This scheme gives the rights of a name, but neither whoAmI nor new ACLs show it.
 			ids = append(ids, tree.Identity{Scheme: tree.SchemeAnyUser, ID: alias})
-			isSuper = isSuper || mayBeSuper && slices.Contains(superUsers, alias)
+			isSuper = isSuper || slices.Contains(superUsers, alias)
 		}
 	}
 	if isSuper {

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/protocol/refusal"
@@ -27,12 +26,6 @@ func (e *Engine) noteOwnProgress() {
 
 // Greet decides whether to accept a server; see peer.Options.Greet.
 func (e *Engine) Greet(h *peer.Hello) (replace bool, err error) {
-	// A leader of a release before 0.4.0 could order a resent write twice (rule renewal-adopts-nothing). Only those releases
-	// send a boot number without progress. A stand-in for a ZooKeeper server sends neither.
-	if h.Boot != 0 && h.Progress == 0 {
-		return false, fmt.Errorf("%w: server %d runs a release before 0.4.0; upgrade the cluster to 0.16.0 first, "+
-			"or stop all servers and then start all of them with the new version", peer.ErrVersion, h.Server)
-	}
 	if h.TableHash != 0 && h.TableHash != e.opt.TableHash {
 		e.noteFile(e.readTable().members)
 	}

@@ -37,14 +37,13 @@ const (
 	fieldTable
 	fieldConfigZxid
 	fieldSpans
-	fieldAdoptsNothing
 	fieldChain
 	fieldFormat
 )
 
-// firstOptional is the first of the fields that earlier releases do not send. The decoder requires all fields before
+// firstOptional is the first of the fields that a sender may leave out. The decoder requires all fields before
 // it.
-const firstOptional = fieldAdoptsNothing
+const firstOptional = fieldChain
 
 // content says what the second element of a message holds.
 type content uint8
@@ -65,8 +64,7 @@ const (
 // The decoder requires every field before firstOptional, so if you reused one of them, it would refuse the messages of
 // released servers.
 //
-// Servers up to 0.16.0 send one more flag at the end of AckEpoch and HistoryPull. So a new element must not take that
-// position.
+// The last release sends one more flag at the end of UpToDate, so a new element must not take that position.
 //
 // Any other change needs a new protocolVersion.
 type layout struct {
@@ -86,7 +84,7 @@ var layouts = [zab.PassThrough]layout{
 	zab.Proposal:        {true, runs, []field{fieldPrev, fieldCommit, fieldChain}},
 	zab.Acknowledge:     {true, noContent, nil},
 	zab.Commit:          {true, noContent, nil},
-	zab.UpToDate:        {true, noContent, []field{fieldAdoptsNothing}},
+	zab.UpToDate:        {true, noContent, nil},
 	zab.Ping:            {true, noContent, []field{fieldSeq, fieldTime, fieldCommit}},
 	zab.Pong:            {true, noContent, []field{fieldSeq, fieldTime}},
 	zab.ReadRequest:     {true, noContent, []field{fieldSeq}},
@@ -181,8 +179,6 @@ func (e *encoder) field(f field, m *zab.Message) {
 		e.flag(m.Vote)
 	case fieldBlank:
 		e.flag(m.Blank)
-	case fieldAdoptsNothing:
-		e.flag(m.AdoptsNothing)
 	case fieldChain:
 		e.uint(m.Chain)
 	case fieldFormat:
@@ -303,8 +299,6 @@ func (d *decoder) field(f field, m *zab.Message) {
 		m.Vote = d.uint(1) == 1
 	case fieldBlank:
 		m.Blank = d.uint(1) == 1
-	case fieldAdoptsNothing:
-		m.AdoptsNothing = d.uint(1) == 1
 	case fieldChain:
 		m.Chain = d.uint(1<<64 - 1)
 	case fieldFormat:

@@ -74,8 +74,6 @@ func randomMessage(t *rapid.T) zab.Message {
 			m.Vote = rapid.Bool().Draw(t, "vote")
 		case fieldBlank:
 			m.Blank = rapid.Bool().Draw(t, "blank")
-		case fieldAdoptsNothing:
-			m.AdoptsNothing = rapid.Bool().Draw(t, "adopts nothing")
 		case fieldFormat:
 			m.Format = rapid.Uint8().Draw(t, "format")
 		case fieldSeq:
@@ -157,7 +155,7 @@ func TestWireFormat(t *testing.T) {
 			"99" + "08" + "c400" + "00" + "00" + "02" + "04" + "06" + "05" + "07"},
 		{"acknowledge", zab.Message{Kind: zab.Acknowledge, Epoch: 4, Zxid: zxid.New(3, 9)}, "96" + "09" + "c0" + "03" + "09" + "02" + "04"},
 		{"commit", zab.Message{Kind: zab.Commit, Epoch: 4, Zxid: zxid.New(4, 1)}, "96" + "0a" + "c0" + "04" + "01" + "02" + "04"},
-		{"up to date", zab.Message{Kind: zab.UpToDate, Epoch: 4, AdoptsNothing: true}, "97" + "0b" + "c0" + "00" + "00" + "02" + "04" + "01"},
+		{"up to date", zab.Message{Kind: zab.UpToDate, Epoch: 4}, "96" + "0b" + "c0" + "00" + "00" + "02" + "04"},
 		{"request", zab.Message{Kind: zab.PassThrough, Epoch: 4, Payload: []byte("ab")}, "97" + "40" + "c4026162" + "04" + "00" + "02" + "04" + "00"},
 	}
 	for _, test := range tests {
@@ -192,7 +190,7 @@ func TestElectionRoundTrip(t *testing.T) {
 
 func TestHelloRoundTrip(t *testing.T) {
 	want := Hello{Version: protocolVersion, Cluster: [16]byte{1, 2}, Server: 3, Incarnation: zab.Incarnation{4}, Boot: 5, TableHash: 1 << 60,
-		TableText: "1 a 2 3 4\n", port: portLeader, refusal: "no", refusalCode: "code", Release: "0.17.0"}
+		TableText: "1 a 2 3 4\n", port: portLeader, refusal: "no", refusalCode: "code", elements: helloElements, Release: "0.17.0"}
 	got, err := decodeHello(appendHello(nil, &want))
 	if err != nil || got != want {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
@@ -216,6 +214,8 @@ func TestHelloOfFormat1(t *testing.T) {
 	if err != nil || h.Server != 2 || h.Boot == 0 || h.Progress != 0 {
 		t.Fatalf("got %+v, %v", h, err)
 	}
+	_, err = new(Transport).checkHello(&h, portLeader, 0)
+	require.ErrorIs(t, err, ErrVersion)
 }
 
 // TestHelloBytes: earlier versions must understand a hello, so only new elements at the end may change this.

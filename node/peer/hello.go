@@ -20,6 +20,12 @@ const protocolVersion = 1
 // ErrVersion means that two servers cannot work together, because of their versions.
 var ErrVersion = errors.New("incompatible versions")
 
+// A hello has helloElements. One with fewer than helloElementsMin comes from a release that cannot run beside this one.
+const (
+	helloElements    = 19
+	helloElementsMin = 17
+)
+
 // helloMagic is "ZABK".
 const helloMagic = 0x5a41424b
 
@@ -43,11 +49,11 @@ func (p port) String() string {
 	}
 }
 
-// The flags of a hello, since 0.12.0.
+// The flags of a hello.
 const (
 	flagCallsOnly    = 1 << iota // Hello.CallsOnly
 	flagAwaitsReturn             // Hello.awaitsReturn
-	flagRemoved                  // Hello.Removed, since 0.17.0
+	flagRemoved                  // Hello.Removed
 )
 
 // Hello is the first message on every connection, in both directions (rule introduce-first).
@@ -59,24 +65,22 @@ type Hello struct {
 	Boot        uint64
 	TableHash   uint64
 	TableText   string
-	Row         string // the server's line in /zookeeper/config; empty from older versions
+	Row         string // the server's line in /zookeeper/config
 	Proof       string // proof of an operator's invitation; empty for members
-	// Progress is the highest zxid or epoch that the server's data directory has stored; see roster.Progress. Releases
-	// before 0.8.0 send the value that it had when the server started, and releases before 0.4.0 send 0.
+	// Progress is the highest zxid or epoch that the server's data directory has stored; see roster.Progress.
 	Progress zxid.Zxid
 	// VotesAsOf is the zxid of the newest committed configuration in which, as far as the server knows, its data
-	// directory has a vote. It is 0 if there is none, and in hellos from versions before 0.6.0.
+	// directory has a vote. It is 0 if there is none.
 	VotesAsOf zxid.Zxid
-	// Realms is how the server treats Kerberos principals. It is 0 if the server does not know, and before 0.9.0.
+	// Realms is how the server treats Kerberos principals.
 	Realms realms.Mode
 	// CallsOnly is the sender's Options.CallsOnly.
 	CallsOnly bool
 	// Removed is set if the server knows that it was removed from the members.
 	Removed bool
-	// Release is the version of the server's source, such as "0.17.0". It is empty before that version. It lets a later
-	// version refuse the releases that it cannot work with.
+	// Release is the version of the server's source, which lets a later version refuse the releases that it cannot work with.
 	Release string
-	// Protections are those that the server owes its data. The set is empty before 0.18.0.
+	// Protections are those that the server owes its data. A hello may end before them.
 	Protections protection.Set
 
 	// Address is the remote address.
@@ -101,13 +105,12 @@ type Hello struct {
 
 	port port
 	// awaitsReturn is set in the reply to a hello with CallsOnly, and asks the caller to open the second connection.
-	// Earlier releases do not set it, and dial the caller instead.
 	awaitsReturn bool
 	// refusal is the reason why the other server refuses this one.
 	refusal     string
 	refusalCode refusal.Code
-	// lacksCode is set if the hello has ended before that code.
-	lacksCode bool
+	// elements is how many the received hello had.
+	elements int
 }
 
 // appendHello encodes [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row,
@@ -124,7 +127,7 @@ func appendHello(dst []byte, h *Hello) []byte {
 	if h.Removed {
 		flags |= flagRemoved
 	}
-	e.array(19)
+	e.array(helloElements)
 	e.uint(helloMagic)
 	e.uint(h.Version)
 	e.bin(h.Cluster[:])
@@ -170,37 +173,28 @@ func decodeHello(p []byte) (Hello, error) {
 	h.TableText = string(d.bin())
 	h.port = port(d.uint(255))
 	h.refusal = string(d.bin())
-	if n > 10 {
-		h.Row = string(d.bin())
+	h.elements = n
+	if n < helloElementsMin { // this much is enough to refuse it with the reason
+		d.skip(n - 10)
+		d.end()
+		return h, d.err
 	}
-	if n > 11 {
-		h.Proof = string(d.bin())
-	}
-	if n > 12 {
-		h.Progress = zxid.Zxid(d.uint(1<<64 - 1))
-	}
-	if n > 13 {
-		h.VotesAsOf = zxid.Zxid(d.uint(1<<64 - 1))
-	}
-	if n > 14 {
-		h.Realms = realms.Mode(d.uint(255))
-	}
-	if n > 15 {
-		flags := d.uint(1<<64 - 1) // later versions may use more flags
-		h.CallsOnly = flags&flagCallsOnly != 0
-		h.awaitsReturn = flags&flagAwaitsReturn != 0
-		h.Removed = flags&flagRemoved != 0
-	}
-	if n > 16 {
-		h.Release = string(d.bin())
-	}
+	h.Row = string(d.bin())
+	h.Proof = string(d.bin())
+	h.Progress = zxid.Zxid(d.uint(1<<64 - 1))
+	h.VotesAsOf = zxid.Zxid(d.uint(1<<64 - 1))
+	h.Realms = realms.Mode(d.uint(255))
+	flags := d.uint(1<<64 - 1) // later versions may use more flags
+	h.CallsOnly = flags&flagCallsOnly != 0
+	h.awaitsReturn = flags&flagAwaitsReturn != 0
+	h.Removed = flags&flagRemoved != 0
+	h.Release = string(d.bin())
 	if n > 17 {
 		h.Protections = protection.Set(d.uint(255))
 	}
-	h.lacksCode = n <= 18
 	if n > 18 {
 		h.refusalCode = refusal.Code(d.bin())
-		d.skip(n - 19)
+		d.skip(n - helloElements)
 	}
 	d.end()
 	return h, d.err
@@ -218,6 +212,7 @@ func (t *Transport) hello(p port, refused error) *Hello {
 		Row:         t.opt.Row,
 		Proof:       t.opt.Proof,
 		Progress:    t.opt.Progress,
+		Realms:      t.opt.Realms,
 		CallsOnly:   t.opt.CallsOnly,
 		Release:     product.SourceVersion(),
 		Protections: t.opt.Guard.Due(),
@@ -231,9 +226,6 @@ func (t *Transport) hello(p port, refused error) *Hello {
 	}
 	if t.opt.Removed != nil {
 		h.Removed = t.opt.Removed()
-	}
-	if t.opt.Realms != nil {
-		h.Realms = t.opt.Realms.Mode()
 	}
 	if refused != nil {
 		h.refusal = refusal.OwnReason(refused)
@@ -272,6 +264,9 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 	switch {
 	case h.refusal != "":
 		return false, t.refusalIn(h)
+	case h.elements < helloElementsMin:
+		return false, refusal.Errorf("%w: server %d runs a release that is too old for a cluster with %s; upgrade one release at a time, "+
+			"or stop all servers and then start all of them with the new version", ErrVersion, h.Server, product.SourceVersion())
 	case h.port != p:
 		return false, refusal.Errorf("a connection for %v reached %v; compare the node tables", h.port, p)
 	case want != 0 && h.Server != want:
@@ -299,7 +294,7 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 // refusalIn returns why the sender of a hello has refused this server.
 func (t *Transport) refusalIn(h *Hello) error {
 	self := uint32(t.opt.Self)
-	if h.lacksCode {
+	if h.elements < helloElements {
 		h.refusalCode = refusal.InWords(h.refusal, self)
 	}
 	return refusal.By(uint32(h.Server), refusal.New(self, h.refusalCode, h.refusal))

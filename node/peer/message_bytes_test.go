@@ -52,7 +52,6 @@ func TestReleasedReplicationMessages(t *testing.T) {
 		"98 08 c40172 00 00 02 04 0b 0c":      {Kind: zab.Proposal, Prev: 11, Commit: 12, Runs: [][]byte{[]byte("r")}},
 		"96 09 c0 03 05 02 04":                {Kind: zab.Acknowledge},
 		"96 0a c0 03 05 02 04":                {Kind: zab.Commit},
-		"97 0b c0 03 05 02 04 01":             {Kind: zab.UpToDate, AdoptsNothing: true},
 		"96 0b c0 03 05 02 04":                {Kind: zab.UpToDate},
 		"99 0c c0 03 05 02 04 0f 10 0c":       {Kind: zab.Ping, Seq: 15, Time: 16, Commit: 12},
 		"98 0d c0 03 05 02 04 0f 10":          {Kind: zab.Pong, Seq: 15, Time: 16},
@@ -128,21 +127,14 @@ func TestReleasedHellos(t *testing.T) {
 	zeros := strings.Repeat("00", 15)
 	common := "ce5a41424b 01 c41007" + zeros + "03 c41004" + zeros + "05 06 c40174"
 	for text, h := range map[string]Hello{
-		"9c" + common + "01 c4016e c40172 c40170":          {port: portServer},
-		"9d" + common + "02 c4016e c40172 c40170 08":       {port: portLeader, Progress: 8},
-		"9e" + common + "02 c4016e c40172 c40170 08 09":    {port: portLeader, Progress: 8, VotesAsOf: 9},
-		"9f" + common + "02 c4016e c40172 c40170 08 09 01": {port: portLeader, Progress: 8, VotesAsOf: 9, Realms: 1},
-
-		"dc0010" + common + "03 c4016e c40172 c40170 08 09 00 01": {port: portReturn, Progress: 8, VotesAsOf: 9, CallsOnly: true},
-		"dc0010" + common + "01 c4016e c40172 c40170 08 09 00 02": {port: portServer, Progress: 8, VotesAsOf: 9, awaitsReturn: true},
-
+		"dc0011" + common + "03 c4016e c40172 c40170 08 09 01 01 c40176": {port: portReturn, Progress: 8, VotesAsOf: 9, Realms: 1, CallsOnly: true, Release: "v"},
+		"dc0011" + common + "02 c4016e c40172 c40170 08 09 00 02 c40176": {port: portLeader, Progress: 8, VotesAsOf: 9, awaitsReturn: true, Release: "v"},
 		"dc0011" + common + "01 c4016e c40172 c40170 08 09 00 04 c40176": {port: portServer, Progress: 8, VotesAsOf: 9, Removed: true, Release: "v"},
 	} {
 		h.Version, h.Cluster = 1, [16]byte{7}
 		h.Server, h.Incarnation, h.Boot = 3, zab.Incarnation{4}, 5
-		h.TableHash, h.TableText = 6, "t"
+		h.TableHash, h.TableText, h.elements = 6, "t", helloElementsMin
 		h.refusal, h.Row, h.Proof = "n", "r", "p"
-		h.lacksCode = true
 		got, err := decodeHello(unhex(t, text))
 		require.NoError(t, err)
 		assert.Equal(t, h, got)

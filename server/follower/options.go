@@ -45,8 +45,8 @@ func (r Request) nodeOptions(ctx context.Context, contact *join.Contact, granted
 	o.Helper = true
 	o.CheckHello = contact.CheckHello
 	o.PeerLogin = r.Login
-	o.Realms = realms.NewChoice(nodeoptions.Realms(&c.SASL, log))
-	if o.Auth, err = nodeoptions.Logins(c, o.Realms); err != nil {
+	o.Realms = realms.Settings{Mode: nodeoptions.Realms(&c.SASL).Mode} // it serves no clients, so it may follow any cluster
+	if o.Auth, err = nodeoptions.Logins(c); err != nil {
 		return nil, err
 	}
 	if o.Token, err = chooseToken(ctx, contact.Cluster, granted); err != nil {

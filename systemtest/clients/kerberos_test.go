@@ -210,8 +210,8 @@ func TestKazooLogsInWithKerberos(t *testing.T) {
 	mustFinish(t, cmd)
 }
 
-// TestUnmappedNamesKeepTheirRights: an ACL with the name that 0.7.0 gave a client still admits it after an upgrade, but in a new cluster
-// only on request. A server also still starts with rules that it cannot read.
+// TestUnmappedNamesKeepTheirRights: an ACL with the name that 0.7.0 gave a client admits it only on request.
+// A server also still starts with rules that it cannot read.
 func TestUnmappedNamesKeepTheirRights(t *testing.T) {
 	python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
 	k := startKDC(t)
@@ -225,7 +225,7 @@ func TestUnmappedNamesKeepTheirRights(t *testing.T) {
 		readable    bool
 		founder     string // a release; empty for a new cluster
 	}{
-		{"RULE:[1:$1]s/bob/robert/", "finished", true, "0.9.0"},
+		{"RULE:[1:$1]s/bob/robert/\nkerberos.keepUnmappedNames=true", "finished", true, "0.9.0"},
 		{"RULE:[1:$1]s/bob/robert/\nkerberos.keepUnmappedNames=false", "NoAuthError", true, "0.9.0"},
 		{"RULE:[1:$1]s/bob/robert/", "NoAuthError", true, ""},
 		{"RULE:[1:$1]s/bob/robert/\nkerberos.keepUnmappedNames=true", "finished", true, ""},

@@ -137,7 +137,7 @@ func TestPackageRespectsThePolicy(t *testing.T) {
 func TestPackageChecksBeforeItRestarts(t *testing.T) {
 	t.Parallel()
 	s := newService(t, "check")
-	processes.Must(t, "cp", releases.Package(t, releases.Checked), filepath.Join(s.root, "opt/old.deb"))
+	processes.Must(t, "cp", releases.Package(t, releases.Last(t)), filepath.Join(s.root, "opt/old.deb"))
 	s.run(`
 dpkg --force-unsafe-io --install /opt/old.deb
 echo 1 127.0.0.1 7101 7201 2181 >/etc/zabkeeper/nodes.txt
@@ -155,7 +155,8 @@ systemctl daemon-reload
 `)
 	const table = "nodes = 'nodes.txt'\nid = 1\ndata = '/var/lib/zabkeeper'"
 	s.configure(table)
-	s.run("systemctl start zabkeeper; zabkeeper create /app; zabkeeper setquota -N 1 /app")
+	s.run("systemctl start zabkeeper; zabkeeper create /app")
+	s.configure(table, "enforce_auth = ['digest']") // only a warning for a server of the last release that has data
 	process := s.mainProcess("zabkeeper")
 	holdsBack := func() string {
 		t.Helper()
@@ -165,11 +166,9 @@ systemctl daemon-reload
 		return said
 	}
 
-	said := holdsBack()
-	require.Contains(t, said, "tls.unified = true")
-	require.Contains(t, said, "enforce_quota = false")
+	require.Contains(t, holdsBack(), "keeps no one out")
 
-	s.configure(table, "enforce_quota = false", "tls.unified = false")
+	s.configure(table)
 	s.run("chgrp root /etc/zabkeeper/nodes.txt; chmod 640 /etc/zabkeeper/nodes.txt")
 	require.Contains(t, holdsBack(), "permission denied")
 

@@ -208,7 +208,7 @@ func (o *operator) setUpLastRelease(tutorial string, sections ...string) {
 func TestUpgradeWithAnsible(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
-	version := releases.Checked
+	version := releases.Last(t)
 	page := releases.Files(t, version, manualPage)[firstCluster]
 	r := readerOf(t, version, "upgrade", page)
 	r.newestAnsible = true

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
 
@@ -73,37 +71,4 @@ func TestDefaultDirectories(t *testing.T) {
 			require.Contains(t, string(refusal.Stderr), test.data+"/lock", "a second start must not take another directory")
 		})
 	}
-}
-
-// TestCheckOfATableAloneBeforeAnUpgrade has a server that finds its row by the host's name. It has its own /var/lib and name.
-func TestCheckOfATableAloneBeforeAnUpgrade(t *testing.T) {
-	processes.Need(t, "root", os.Getuid() == 0)
-	const flags, ignored, changed = " --nodes nodes.txt --tls tls", "--tls has no effect", "tls.unified"
-	m := newMachine(t, 1, processes.Loopback(t, 1), 0)
-	m.WorkDir = m.etc
-	m.write(m.etc, "nodes.txt", fmt.Sprintln(1, m.Host, m.Ports[0], m.Ports[1], m.Ports[2]))
-	private := []string{"unshare", "-m", "-u", "sh", "-c", `mount --bind "$0" /var/lib && hostname "$1" && exec "$2" $3`, m.Dir, m.Host, processes.Binary}
-	run := func(line string) string {
-		out, err := m.Cmd(slices.Concat(private, []string{line})...).CombinedOutput()
-		require.NoError(t, err, string(out))
-		return string(out)
-	}
-	run("cert --nodes nodes.txt --dir tls")
-	m.Args = slices.Concat(private, []string{"serve" + flags})
-	require.NoError(t, m.Launch())
-	processes.Eventually(t, "the server serves or ends", func() bool { return m.Ended() || m.Mode() != "" })
-	require.True(t, m.Running(), m.ReadLog())
-	m.stop(false)
-	require.Contains(t, run("config check"+flags), ignored)
-
-	data := filepath.Join(m.Dir, "zabkeeper", "1")
-	format, err := os.ReadFile(filepath.Join(data, "format"))
-	require.NoError(t, err)
-	m.write(data, "format", regexp.MustCompile(`(written by zabkeeper) \S+`).ReplaceAllString(string(format), "$1 0.16.0"))
-	said := run("config check" + flags)
-	require.Contains(t, said, changed)
-	require.NotContains(t, said, ignored)
-	said = run("config check --text-only" + flags)
-	require.Contains(t, said, ignored)
-	require.NotContains(t, said, changed)
 }

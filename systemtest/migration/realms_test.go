@@ -129,8 +129,7 @@ func TestNamesOfPrincipals(t *testing.T) {
 	}
 }
 
-// TestUpgradeKeepsNamesAndRealms: a server that has run with 0.7.0 admits the same clients under the same names, and has the same super
-// users, until its operator confirms the rules.
+// TestUpgradeKeepsNamesAndRealms: a server that has run with 0.7.0 does not start with other rights until its operator confirms the rules.
 func TestUpgradeKeepsNamesAndRealms(t *testing.T) {
 	t.Parallel()
 	python := processes.NeedPython(t, "kazoo, puresasl, kerberos")
@@ -144,6 +143,7 @@ func TestUpgradeKeepsNamesAndRealms(t *testing.T) {
 	settings := plain + "java.security.auth.login.config=" + dir + "/jaas.conf\nsuperUser=hdfs@EXAMPLE.ORG\n" +
 		"security.auth_to_local=RULE:[1:$1](nn)s/.*/hdfs/ DEFAULT\n"
 	const (
+		stops     = "kerberos.keepUnmappedNames"
 		earlier   = "nn@EXAMPLE.ORG refused"
 		confirmed = "hdfs@EXAMPLE.ORG, bob@CORP.ORG" // a super user has a second identity, with an empty name
 	)
@@ -151,13 +151,20 @@ func TestUpgradeKeepsNamesAndRealms(t *testing.T) {
 	for _, step := range []struct{ name, program, settings, want string }{
 		{"0.7.0", release, settings, earlier},
 		{"the upgrade, without Kerberos by mistake", processes.Binary, plain, ""},
-		{"a restart", processes.Binary, settings, earlier},
+		{"a restart", processes.Binary, settings, stops},
 		{"a rollback", release, settings, earlier},
-		{"the second upgrade", processes.Binary, settings, earlier},
+		{"the second upgrade", processes.Binary, settings, stops},
 		{"the confirmation", processes.Binary, settings + "kerberos.keepUnmappedNames=true\n", confirmed},
 	} {
 		c.WriteZooCfg(s, step.settings)
 		s.Args = s.ZabkeeperArgs(step.program)
+		if step.want == stops {
+			for _, args := range [][]string{s.Args, {step.program, "config", "check", "--zoocfg", s.ZooCfg}} {
+				_, err := processes.Command("", args...)
+				require.ErrorContains(t, err, stops, step.name)
+			}
+			continue
+		}
 		c.Start(s)
 		c.AwaitServing(s)
 		if step.want != "" {
@@ -166,16 +173,11 @@ func TestUpgradeKeepsNamesAndRealms(t *testing.T) {
 			require.NoError(t, err, got)
 			require.Equal(t, strings.Fields(step.want), strings.Fields(got), step.name)
 		}
-		if step.want == earlier {
-			c.WriteZooCfg(s, settings+"security.auth_to_local=RULE:[1:$1]((?=n)nn)\n")
-			out, err := processes.Command("", step.program, "config", "check", "--zoocfg", s.ZooCfg)
-			require.NoError(t, err, "%s: a rule that is not in use fails the check: %s", step.name, out)
-		}
 		s.Kill()
 	}
 }
 
-// TestNewDiskKeepsTheLoginsOfItsCluster: servers with one zoo.cfg give each principal the same name, however their cluster began.
+// TestNewDiskKeepsTheLoginsOfItsCluster: servers with one zoo.cfg give each principal the same name.
 func TestNewDiskKeepsTheLoginsOfItsCluster(t *testing.T) {
 	t.Parallel()
 	processes.Need(t, "ZooKeeper", compatibility.ZooKeeperInstalled())
@@ -186,12 +188,10 @@ func TestNewDiskKeepsTheLoginsOfItsCluster(t *testing.T) {
 	require.NoError(t, os.WriteFile(dir+"/jaas.conf", []byte(kerberosLogin(dir, "127.0.0.1")), 0o644))
 	settings := "tickTime=2000\ninitLimit=10\nsyncLimit=5\nadmin.enableServer=false\njava.security.auth.login.config=" + dir + "/jaas.conf\n" +
 		"superUser=nn@EXAMPLE.ORG\nsecurity.auth_to_local=RULE:[1:$1](nn)s/.*/hdfs/ DEFAULT\n"
-	for beginning, want := range map[string]string{ // a comma marks a super user
-		"0.7.0":     "nn@EXAMPLE.ORG, refused",
-		"0.8.0":     "hdfs@EXAMPLE.ORG, bob@CORP.ORG",
-		"0.9.0":     "hdfs@EXAMPLE.ORG, bob@CORP.ORG",
-		"now":       "hdfs@EXAMPLE.ORG bob@CORP.ORG",
-		"ZooKeeper": "hdfs@EXAMPLE.ORG bob@CORP.ORG",
+	for beginning, want := range map[string]string{
+		releases.Last(t): "hdfs@EXAMPLE.ORG bob@CORP.ORG",
+		"now":            "hdfs@EXAMPLE.ORG bob@CORP.ORG",
+		"ZooKeeper":      "hdfs@EXAMPLE.ORG bob@CORP.ORG",
 	} {
 		t.Run(beginning, func(t *testing.T) {
 			c := processes.Empty(t)
@@ -228,9 +228,6 @@ func TestNewDiskKeepsTheLoginsOfItsCluster(t *testing.T) {
 				require.NoError(t, err, got)
 				require.Equal(t, strings.Fields(want), strings.Fields(got), "server %d", s.ID)
 			}
-			said, err := processes.Run("backup", "restore", "--dry-run", "--replace", emptied.Data, emptied.Client)
-			require.NoError(t, err, said)
-			require.Contains(t, said, "kerberos.keepUnmappedNames")
 		})
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -74,7 +73,7 @@ func writeLikeKeeper(t *testing.T, address, path string) int64 {
 // laterFormat matches what releases say when they meet format 3.
 var laterFormat = regexp.MustCompile(`format [345]\b`)
 
-var releasesBefore04 = []string{"0.1.0", "0.2.0", "0.3.0"}
+const tooOld = "runs a release that is too old"
 
 // startProgram returns a process that ends with the test, and a function that reads its output.
 func startProgram(t *testing.T, program string, args ...string) (*process.Process, func() string) {
@@ -95,7 +94,7 @@ func startProgram(t *testing.T, program string, args ...string) (*process.Proces
 	return p, output
 }
 
-// TestReleasesStopAtFormat3 tries each release without that format on the stored files, as a late member, as a guest and as a backup.
+// TestReleasesStopAtFormat3 tries each release without that format on the stored files, and as a late member.
 func TestReleasesStopAtFormat3(t *testing.T) {
 	t.Parallel()
 	for _, version := range releases.Before(t, "0.9.0") {
@@ -109,7 +108,7 @@ func TestReleasesStopAtFormat3(t *testing.T) {
 			leader, s := c.AwaitLeader(), c.Followers()[0]
 			requireRefusal := func(what string, s *processes.Server) {
 				processes.Eventually(t, what+" stops or is refused", func() bool {
-					return laterFormat.MatchString(s.ReadLog()) || strings.Contains(leader.ReadLog(), fmt.Sprintf("server %d runs a release before 0.4.0", s.ID))
+					return laterFormat.MatchString(s.ReadLog()) || strings.Contains(leader.ReadLog(), fmt.Sprint("server ", s.ID, " ", tooOld))
 				})
 				require.NotContains(t, s.ReadLog(), "serving clients", what)
 				s.Kill()
@@ -130,30 +129,6 @@ func TestReleasesStopAtFormat3(t *testing.T) {
 				replace(t, c, s, processes.Binary)
 				require.Contains(t, outputOf(t, "ls", "--server", s.Client, "/house"), "kept")
 			}
-			if slices.Contains(releasesBefore04, version) { // servers refuse every hello of theirs, whatever the format is
-				return
-			}
-
-			folder := t.TempDir()
-			var backup *process.Process
-			var output func() string
-			refused := func() bool { return laterFormat.MatchString(output()) }
-			backups := 0
-			releases.TryBackup(t, version, func() string {
-				backups++
-				backup, output = startProgram(t, old, "backup", "create", folder, leader.Client)
-				processes.Eventually(t, "the backup stops or is refused", func() bool { return backup.Ended() || refused() })
-				return output()
-			})
-			processes.Eventually(t, "the format is given as the reason", refused)
-			backup.Kill()
-			_, err := processes.Run("backup", "verify", folder)
-			require.Error(t, err)
-
-			c.Program = old
-			c.Plan(backups + 1)
-			c.Planned = c.Planned[backups:] // each of the oldest backups takes the next number
-			requireRefusal("a guest", c.Join())
 		})
 	}
 }
@@ -172,13 +147,6 @@ func TestBackupsInFormat3(t *testing.T) {
 		})
 		return p, folder
 	}
-	old, _ := follow(releases.Program(t, "0.8.0"))
-	out, err := processes.Run("node", "format", "--server", address, "3")
-	require.Error(t, err)
-	require.Contains(t, out, "a backup or another command")
-	require.NotContains(t, outputOf(t, "status", address), "format")
-	old.End(timeout)
-
 	_, folder := follow(processes.Binary)
 	turnOnFormat3(t, c)
 	require.Contains(t, outputOf(t, "status", address), "has data format 3")

@@ -28,10 +28,10 @@ func dialLikeBalancer(ctx context.Context, network, address string) (net.Conn, e
 }
 
 // TestUpgradeWithTLSFlagAndLogins upgrades a cluster that has --tls, required logins, and a client without TLS. It
-// writes tls.unified first, and removes it once that client is gone. Backups work after every step.
+// removes tls.unified once that client is gone. Backups work after every step.
 func TestUpgradeWithTLSFlagAndLogins(t *testing.T) {
 	t.Parallel()
-	old := releases.Program(t, releases.Checked)
+	old := releases.Program(t, releases.Last(t))
 	dir, backups := t.TempDir(), t.TempDir()
 	_, clientTLS := issueCertificates(t, old, dir)
 	specs := processes.Loopback(t, 3)
@@ -39,7 +39,7 @@ func TestUpgradeWithTLSFlagAndLogins(t *testing.T) {
 		specs[i].Flags = []string{"--tls", dir}
 	}
 	const logins = settings + "enforce_auth = ['sasl', 'x509']\nsasl.users.app = 'long password'\n"
-	cluster := processes.Prepare(t, specs, timeouts.Real+logins)
+	cluster := processes.Prepare(t, specs, timeouts.Real+logins+"tls.unified = true\n")
 	cluster.Program = old
 	cluster.StartAll()
 
@@ -71,7 +71,6 @@ func TestUpgradeWithTLSFlagAndLogins(t *testing.T) {
 		}
 	}
 
-	cluster.Configure(timeouts.Real + logins + "tls.unified = true\n")
 	restartAll(encrypted, plain)
 	plain.Stop()
 

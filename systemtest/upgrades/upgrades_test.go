@@ -139,7 +139,7 @@ func TestUpgradeAtOnce(t *testing.T) {
 	cluster.Program = processes.Binary
 	cluster.Start(early)
 	processes.Eventually(t, "the new server says why it does not join", func() bool {
-		return strings.Contains(early.ReadLog(), "runs a release before 0.4.0; upgrade the cluster to 0.16.0 first")
+		return strings.Contains(early.ReadLog(), "runs a release that is too old")
 	})
 	load.awaitProgress("while a new server waits")
 	replace(t, cluster, early, old)

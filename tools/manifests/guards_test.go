@@ -82,44 +82,28 @@ func TestChartRefusesUpgradesThatWouldStall(t *testing.T) {
 	}
 }
 
-func TestChartAsksForConsentToChangedDefaults(t *testing.T) {
-	const consent, withTLS = "enforce_quota = false\njoin_without_token = false\n", "tls.secret=tls"
-	for _, test := range []struct{ settings, secret, values, refusal string }{
-		{refusal: "- enforce_quota: "},
-		{settings: "enforce_quota = true", refusal: "- join_without_token: "},
-		{settings: "# enforce_quota = true\njoin_without_token = true", refusal: "- enforce_quota: "},
-		{settings: consent},
-		{secret: consent},
-		{settings: "[tls]\nrequired = true", secret: consent},
-		{settings: "[tls]\nrequired = true\n" + consent, refusal: "below a [section]"},
-		{secret: "[sasl.users]\napp = 'secret'\n" + consent, refusal: "below a [section]"},
-		{settings: consent + "[log]\ntls.unified = true", values: withTLS, refusal: "below a [section]"},
-		{settings: consent, values: withTLS, refusal: "- tls.unified: "},
-		{settings: consent + "server_tls.unified = true\ntls.required = false", values: withTLS, refusal: "- tls.unified: "},
-		{settings: consent + "tls.unified = false", values: withTLS},
-		{settings: consent + "[tls]\nclients = 'need'\nrequired = true", values: withTLS},
-		{settings: consent + "[tls]\ncertificate = '/keys/a.pem'", refusal: "- tls.trusted: "},
-		{settings: consent + "[tls]\ncertificate = '/keys/a.pem'\nclients = 'none'"},
-		{settings: consent + "enforce_auth = ['sasl', 'digest']", refusal: "- enforce_auth: "},
-		{settings: consent + "enforce_auth = ['sasl']", secret: "sasl.users.app = 'secret'"},
-		{settings: consent, secret: "[sasl.users]\nanna = 'secret'\napp = '${PASSWORD}'", refusal: "- sasl.users: "},
-		{settings: consent, secret: `sasl.users.app = ""`, refusal: "- sasl.users: "},
-		{settings: consent + `"enforce_auth" = ["digest"]`, refusal: "- enforce_auth: "},
-		{settings: consent + "enforce_auth = ['sasl'] # it's not enforce_auth = ['digest']"},
-		{settings: "'enforce_quota' = true\n\"join_without_token\" = true"},
-		{settings: "join_without_token = true # later: enforce_quota = true", refusal: "- enforce_quota: "},
-		{settings: consent, secret: `sasl.users = {anna = "a\"#b", bert = 'c#d', app = ""}`, refusal: "- sasl.users: "},
-		{settings: consent + "[sasl.users]\napp = 'secret'\n\n# rules\naccess_file = 'a.toml'", refusal: "below [sasl.users]"},
-		{settings: consent, secret: "[sasl.users]\ninclude = 'more.toml'", refusal: "below [sasl.users]"},
-		{settings: consent + "[sasl.users]\nmy_include = 'secret'", secret: "access_file = 'a.toml'"},
+func TestChartStopsAnUpgradeThatWouldNotStart(t *testing.T) {
+	for _, test := range []struct{ settings, secret, refusal string }{
+		{},
+		{settings: "[tls]\ncertificate = '/keys/a.pem'", refusal: "- tls.trusted: "},
+		{settings: "[tls]\ncertificate = '/keys/a.pem'\nclients = 'none'"},
+		{settings: "enforce_auth = ['sasl', 'digest']", refusal: "- enforce_auth: "},
+		{settings: "enforce_auth = ['sasl']", secret: "sasl.users.app = 'secret'"},
+		{settings: `"enforce_auth" = ["digest"]`, refusal: "- enforce_auth: "},
+		{settings: "enforce_auth = ['sasl'] # it's not enforce_auth = ['digest']"},
+		{settings: "[sasl.users]\napp = 'secret'\n\n# rules\naccess_file = 'a.toml'", refusal: "below [sasl.users]"},
+		{secret: "[sasl.users]\ninclude = 'more.toml'", refusal: "below [sasl.users]"},
+		{settings: "[sasl.users]\nmy_include = 'secret'", secret: "access_file = 'a.toml'"},
 	} {
-		earlier := threePods("serve", "--tls")
-		delete(earlier, "zabkeeper-backup-token")
-		err := upgrade(t, earlier, test.settings, test.secret, test.values)
+		err := upgrade(t, threePods("serve"), test.settings, test.secret, "")
 		if test.refusal == "" {
 			require.NoError(t, err, "%+v", test)
 		} else {
 			require.ErrorContains(t, err, test.refusal, "%+v", test)
 		}
 	}
+
+	tooOld := threePods("serve")
+	delete(tooOld, "zabkeeper-backup-token")
+	require.ErrorContains(t, upgrade(t, tooOld, "", "", ""), "upgrade to 0.17.0 first")
 }

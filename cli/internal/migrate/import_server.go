@@ -57,7 +57,7 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 	} else if err != nil {
 		return console.Failed(fmt.Errorf("%s: %w", to, err))
 	}
-	limits := askLimits(c.Context(), to, im.env.Stderr)
+	limits := migration.AskLimits(c.Context(), to.Asker(), to.Servers)
 	summary, err := im.transfer(old, copier)
 	warnings := old.Warnings(summary, limits)
 	printWarnings(im.env.Stderr, warnings) // even after a failure

@@ -10,15 +10,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration"
 )
 
-// askLimits returns the limits of the cluster that receives an import, and prints their note on names.
-func askLimits(ctx context.Context, target *cluster.Cluster, out io.Writer) migration.Limits {
-	limits := migration.AskLimits(ctx, target.Asker(), target.Servers)
-	if note := limits.NoteOnNames(); note != "" {
-		_, _ = fmt.Fprintln(out, "note:", note)
-	}
-	return limits
-}
-
 func printWarnings(out io.Writer, warnings []string) {
 	for _, warning := range warnings {
 		_, _ = fmt.Fprintln(out, "warning:", wording.PrintableLine(warning))

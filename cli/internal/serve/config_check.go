@@ -156,7 +156,7 @@ func stage(f server.Flags, folder string) (*staging.Folder, error) {
 }
 
 func checksOnlyTable(l *flagcheck.Line) bool {
-	return l.Has("nodes") && !l.Has("id", "config", "data") && (l.Has("text-only") || !server.TableAwaitsUpgrade(l.Value("nodes")))
+	return l.Has("nodes") && !l.Has("id", "config", "data")
 }
 
 // askRunning queries the server that --server names. It uses the certificates in the environment only if the port needs

@@ -170,8 +170,7 @@ var Catalogue = []Entry{
 	{RequirementsDiffer, Warning, "the-access-rules-differ", "Some servers admit clients that others refuse.",
 		"Give all servers the same enforce_auth, tls.required and tls.clients, and restart them one at a time."},
 	{LoginsDiffer, Warning, "the-access-rules-differ", "The servers may give a Kerberos principal different rights.",
-		"Finish any upgrade. If this remains, write the same kerberos.keepUnmappedNames on all servers. " +
-			"Both values admit every trusted realm, and true is what a cluster bootstrapped by 0.8.0 did."},
+		"Write the same kerberos.keepUnmappedNames on all servers, and restart them one at a time. Both values admit every trusted realm."},
 	{ClockDiffers, Warning, "a-clock-is-wrong", "The clocks of the servers differ.",
 		"Set the clock, and keep it right with NTP. The server needs no restart."},
 	{MembersDiffer, Warning, "the-members-differ-from-the-list", "A change of the members is not complete.",

@@ -6,8 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 )
 
-// loginFindings names the servers that treat Kerberos principals differently from most others, and the servers that
-// have not yet learned how their cluster treats them.
+// loginFindings names the servers that treat Kerberos principals differently from most others.
 func loginFindings(servers []Server) (findings []Finding) {
 	reference := serverWithCommonLogins(servers)
 	for i := range servers {
@@ -16,8 +15,6 @@ func loginFindings(servers []Server) (findings []Finding) {
 		switch mode := s.realms(); {
 		case mode == nil:
 			continue
-		case *mode == realms.Provisional:
-			evidence = fmt.Sprintf("it %s, because no server has told it what the cluster does", mode)
 		case *mode != *reference.realms():
 			evidence = fmt.Sprintf("it %s, but server %d %s", mode, reference.Number, reference.realms())
 		default:
@@ -31,12 +28,12 @@ func loginFindings(servers []Server) (findings []Finding) {
 	return findings
 }
 
-// serverWithCommonLogins returns a server with the most common mode, or nil if none knows its mode.
+// serverWithCommonLogins returns a server with the most common mode, or nil if none has Kerberos.
 func serverWithCommonLogins(servers []Server) (reference *Server) {
 	count := map[realms.Mode]int{}
 	for i := range servers {
 		mode := servers[i].realms()
-		if mode == nil || *mode == realms.Provisional {
+		if mode == nil {
 			continue
 		}
 		count[*mode]++
@@ -52,21 +49,4 @@ func (s *Server) realms() *realms.Mode {
 		return nil
 	}
 	return s.Self.Realms
-}
-
-// NoteOnNames returns a warning for an operator who brings another cluster's ACLs to this server, or "" if none is
-// needed. Neither a backup nor an import records how the other cluster named Kerberos principals, so the same ACLs may
-// grant different rights here.
-func (s *Self) NoteOnNames() string {
-	switch {
-	case !s.RealmsDecideNames || s.Realms == nil:
-		return ""
-	case *s.Realms == realms.Mapped:
-		return "this cluster gives Kerberos clients only their mapped names, as ZooKeeper does; if the data is from a cluster that " +
-			"zabkeeper 0.9.0 or earlier has bootstrapped, and its ACLs or superUser have unmapped names, " +
-			"write kerberos.keepUnmappedNames=true on all servers, and restart them"
-	}
-	return "unlike ZooKeeper, this cluster gives Kerberos clients the rights of their unmapped names, which can make them super users; " +
-		"for ZooKeeper's names and realms, make sure that your ACLs and superUser have only mapped names, " +
-		"write kerberos.keepUnmappedNames=false on all servers, and restart them"
 }

@@ -22,15 +22,5 @@ func TestServerWithOtherLoginsIsNamed(t *testing.T) {
 		return numbers
 	}
 	require.Empty(t, named(realms.Both, realms.Both))
-	require.Equal(t, []uint32{1}, named(realms.Both, realms.Unmapped, realms.Unmapped))
-	require.Equal(t, []uint32{1}, named(realms.Provisional))
-}
-
-func TestNoteOnNames(t *testing.T) {
-	for mode, want := range map[realms.Mode]string{realms.Mapped: "=true", realms.Both: "=false"} {
-		self := Self{Realms: &mode}
-		require.Empty(t, self.NoteOnNames())
-		self.RealmsDecideNames = true
-		require.Contains(t, self.NoteOnNames(), "kerberos.keepUnmappedNames"+want)
-	}
+	require.Equal(t, []uint32{1}, named(realms.Both, realms.Mapped, realms.Mapped))
 }

@@ -34,8 +34,6 @@ type Self struct {
 	TimeMs int64 `json:"time_ms,omitempty"`
 	// Realms is how the server treats Kerberos principals; nil if it has no rules for them, and before 0.9.0.
 	Realms *realms.Mode `json:"realms,omitempty"`
-	// RealmsDecideNames is realms.Choice.DecidesNames; false before 0.10.0.
-	RealmsDecideNames bool `json:"realms_decide_names,omitempty"`
 	// NextFormat is nil unless the server is the leader and supports a later data format than the cluster uses.
 	NextFormat *NextFormat `json:"next_format,omitempty"`
 	// Srvr is the same server's reply to srvr; "" before 0.10.0. It is included because, behind a load balancer, a

@@ -14,9 +14,6 @@ import (
 // ErrRefused means that the server refused a client's token.
 var ErrRefused = errors.New("login refused")
 
-// ErrUndecided accompanies ErrRefused if another server may accept the client.
-var ErrUndecided = errors.New("this server has yet to learn whether its cluster admits other realms")
-
 // ErrServer means that the server sent a wrong token, so the client must not trust it.
 var ErrServer = errors.New("the server did not prove itself")
 
@@ -44,9 +41,8 @@ type AddressChecker interface {
 
 // Aliased is a Conversation whose user can also have the rights of a second name.
 type Aliased interface {
-	// Alias returns the second name after a complete login, or "" if there is none. If mayBeSuper is false, that name
-	// must not make the client a super user.
-	Alias() (name string, mayBeSuper bool)
+	// Alias returns the second name after a complete login, or "" if there is none.
+	Alias() string
 }
 
 // ClientConversation is the client's side of one login.

@@ -46,7 +46,7 @@ func open(t *testing.T) *connection {
 
 func greeting(attached int64) []byte {
 	answer := wire.ConnectResponse{TimeoutMs: timeoutMs, SessionID: opened, HasReadOnly: true}
-	terms := resume.Terms{Place: resume.Place{Position: attached, Attached: attached}, NamesState: true}
+	terms := resume.Terms{Place: resume.Place{Position: attached, Attached: attached}}
 	return wire.EndFrame(terms.Append(answer.Append(wire.BeginFrame(nil))), 0)
 }
 

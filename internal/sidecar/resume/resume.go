@@ -70,16 +70,13 @@ func Decode(rest []byte) (p Place, found bool) {
 // Terms is what a server that supports this extension appends to its connect reply.
 type Terms struct {
 	Place
-	// NamesState is true if the server sends XidStay as soon as the connection has state that no other server knows. Every
-	// server sets it, because a sidecar of 0.16.0 reads it.
-	NamesState bool
-	// Heartbeats is true for servers from 0.9.0 on, which send XidPosition about every two seconds even if nothing has changed.
+	// Heartbeats is true if the server sends XidPosition about every two seconds even if nothing has changed.
 	Heartbeats bool
 }
 
 // Append appends the terms to a connect reply.
 func (t Terms) Append(dst []byte) []byte {
-	dst = wire.AppendBool(t.Place.Append(dst), t.NamesState)
+	dst = wire.AppendBool(t.Place.Append(dst), true) // a reserved byte, which keeps the position of the next one
 	return wire.AppendBool(dst, t.Heartbeats)
 }
 
@@ -87,7 +84,6 @@ func (t Terms) Append(dst []byte) []byte {
 func DecodeTerms(rest []byte) (t Terms, found bool) {
 	const placeBytes = len(tag) + 16
 	t.Place, found = Decode(rest)
-	t.NamesState = found && len(rest) > placeBytes && rest[placeBytes] != 0
 	t.Heartbeats = found && len(rest) > placeBytes+1 && rest[placeBytes+1] != 0
 	return t, found
 }

@@ -8,11 +8,10 @@ import (
 
 func TestEarlierServersPromiseNoHeartbeats(t *testing.T) {
 	place := Place{Position: 2, Attached: 1}
-	current := Terms{Place: place, NamesState: true, Heartbeats: true}
+	current := Terms{Place: place, Heartbeats: true}
 	for want, encoded := range map[Terms][]byte{
-		{Place: place}:                   place.Append(nil),            // 0.7.0
-		{Place: place, NamesState: true}: append(place.Append(nil), 1), // 0.8.0
-		current:                          current.Append(nil),
+		{Place: place}: place.Append(nil),
+		current:        current.Append(nil),
 	} {
 		got, found := DecodeTerms(encoded)
 		require.True(t, found)

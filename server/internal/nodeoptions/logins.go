@@ -3,8 +3,6 @@ package nodeoptions
 import (
 	"net"
 
-	"github.com/rs/zerolog"
-
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/network/loopback"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
@@ -22,7 +20,7 @@ func ClientRules(c *config.Config) wire.ClientRules {
 }
 
 // Logins returns how clients can log in, except for the policy.
-func Logins(c *config.Config, choice *realms.Choice) (auth.Options, error) {
+func Logins(c *config.Config) (auth.Options, error) {
 	o := auth.Options{
 		NoDigest:        !c.DigestEnabled,
 		DigestAlgorithm: c.DigestAlgorithm,
@@ -34,7 +32,7 @@ func Logins(c *config.Config, choice *realms.Choice) (auth.Options, error) {
 		X509:            c.X509.Enabled,
 	}
 	if s := &c.SASL; s.Keytab != "" {
-		m, err := newKerberos(s, choice)
+		m, err := newKerberos(s)
 		if err != nil {
 			return o, err
 		}
@@ -44,36 +42,31 @@ func Logins(c *config.Config, choice *realms.Choice) (auth.Options, error) {
 }
 
 // newKerberos returns the mechanism for settings with a keytab.
-func newKerberos(s *config.SASL, choice *realms.Choice) (*kerberos.Mechanism, error) {
+func newKerberos(s *config.SASL) (*kerberos.Mechanism, error) {
 	// Loading the settings has already warned about invalid rules. Without rules, the server refuses principals of
 	// other realms.
 	rules, _ := authtolocal.Parse(s.AuthToLocal)
 	return kerberos.New(kerberos.Options{
-		Keytab:      s.Keytab,
-		Principal:   s.Principal,
-		RemoveHost:  s.RemoveHost,
-		RemoveRealm: s.RemoveRealm,
-		Rules:       rules,
-		Mode:        choice.Mode,
+		Keytab:       s.Keytab,
+		Principal:    s.Principal,
+		RemoveHost:   s.RemoveHost,
+		RemoveRealm:  s.RemoveRealm,
+		Rules:        rules,
+		KeepUnmapped: s.KeepUnmappedNames,
 	})
 }
 
-// Realms returns what the settings say about mapping Kerberos principals to names.
-func Realms(s *config.SASL, log zerolog.Logger) realms.Options {
+// Realms returns what the settings say about the names of Kerberos principals.
+func Realms(s *config.SASL) realms.Settings {
 	rules, _ := authtolocal.Parse(s.AuthToLocal) // loading the settings has already warned about invalid rules
-	o := realms.Options{
-		HasRules: s.Keytab != "" && len(rules) > 0,
-		Renames:  s.AuthToLocal != authtolocal.Default,
-		Log:      log,
+	settings := realms.Settings{
+		Mode:      realms.Mapped,
+		HasRules:  s.Keytab != "" && len(rules) > 0,
+		Renames:   s.AuthToLocal != authtolocal.Default,
+		ByDefault: s.NamesByDefault,
 	}
-	switch {
-	case s.Keytab == "" || s.InheritsLogins:
-	case !o.HasRules:
-		o.Written = realms.Unmapped
-	case s.KeepUnmappedNames:
-		o.Written = realms.Both
-	default:
-		o.Written = realms.Mapped
+	if s.KeepUnmappedNames {
+		settings.Mode = realms.Both
 	}
-	return o
+	return settings
 }

@@ -20,7 +20,7 @@ func TestDigestLoginsCanBeDisabled(t *testing.T) {
 	for _, enabled := range []bool{true, false} {
 		c := config.Defaults()
 		c.DigestEnabled = enabled
-		o, err := Logins(c, nil)
+		o, err := Logins(c)
 		require.NoError(t, err)
 		providers, err := auth.New(o)
 		require.NoError(t, err)

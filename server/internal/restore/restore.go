@@ -155,6 +155,6 @@ func (t Target) createRestored(state *replica.State) error {
 	}
 	directory := o.Disk()
 	directory.Incarnation = members.Members[0].Incarnation
-	asNewCluster := func() error { return realms.Store(t.Directories.Data, realms.Mapped) }
+	asNewCluster := func() error { return realms.MarkMapped(t.Directories.Data) }
 	return disk.Create(directory, &disk.Beginning{State: state, Ready: asNewCluster})
 }

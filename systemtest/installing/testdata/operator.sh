@@ -434,16 +434,16 @@ nothing_has_a_secret() {
 
 # The cluster of the last release
 
-# Neither the playbook nor the package restarts a server whose quotas would begin to refuse writes.
+# Neither the playbook nor the package restarts a server whose settings would stop the new program.
 upgrade_needs_consent() {
-  zabkeeper setquota -N 1000 /app
-  sed -i '/^enforce_quota/d' cluster.toml
+  cp cluster.toml cluster.toml.right
+  printf '\n[sasl.users]\nsuper_digest = "only a warning in the last release"\n' >>cluster.toml
   play apply -e 'zabkeeper_package=old/*.deb'
   before=$(state)
-  fails_with 'still runs.*enforce_quota = false' play apply
+  fails_with 'super_digest' play apply
   on 10.0.0.3 'dpkg -i /var/cache/zabkeeper/package.deb' 2>&1 | grep 'still runs the old program'
   test "$before" = "$(state)"
-  sed -i '1i enforce_quota = true' cluster.toml
+  mv cluster.toml.right cluster.toml
 }
 
 all_run() { test "$(zabkeeper status | grep -E 'leader|follower' | grep -cF " $1")" = 3; }

@@ -21,10 +21,6 @@ import (
 
 const builder = "../upgrades/build_release.sh"
 
-// Checked is the release whose upgrade 'config check', the package and the playbooks know about. It follows Last once
-// server/check_upgrade.go has been rewritten for the coming release.
-const Checked = "0.16.0"
-
 // released matches the rows of the changelog's table that name a commit.
 var released = regexp.MustCompile(`(?m)^\| (\S+) \| [0-9a-f]{7,} \|`)
 

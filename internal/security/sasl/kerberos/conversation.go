@@ -54,9 +54,7 @@ func (c *conversation) Name() (string, bool) {
 }
 
 // Alias implements sasl.Aliased.
-func (c *conversation) Alias() (name string, mayBeSuper bool) {
-	return c.names.alias, c.names.aliasMayBeSuper
-}
+func (c *conversation) Alias() string { return c.names.alias }
 
 func (c *conversation) Respond(token []byte) (answer []byte, err error) {
 	current := c.phase

@@ -23,7 +23,6 @@ import (
 	"github.com/go-krb5/krb5/types"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
-	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 )
 
 // ErrKeytab means that the keytab or the principal is unusable.
@@ -40,8 +39,8 @@ type Options struct {
 	RemoveRealm bool
 	// Rules replace the first component of a name. Without rules, clients of other realms are refused.
 	Rules authtolocal.Rules
-	// Mode returns the mode that decides how Rules apply to a login. A nil function means realms.Mapped.
-	Mode func() realms.Mode
+	// KeepUnmapped gives a client of the server's realm the rights of the name that it would have without Rules, too.
+	KeepUnmapped bool
 }
 
 // Mechanism logs in clients from the server's realm, and from the realms that this realm trusts.

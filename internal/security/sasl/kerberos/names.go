@@ -5,16 +5,13 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
-	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 )
 
 // names are the names of one client.
 type names struct {
 	principal string
 	identity  string
-	alias     string // a second name whose rights it has; see realms.Mode
-
-	aliasMayBeSuper bool
+	alias     string // a second name whose rights it has; see Options.KeepUnmapped
 }
 
 // namesOf returns the names of a client with a valid ticket. Only the server's KDC can issue such a ticket, which
@@ -25,39 +22,22 @@ func (m *Mechanism) namesOf(components []string, realm string) (names, error) {
 		strings.ContainsAny(strings.Join(components, "")+realm, "/@") {
 		return names{}, fmt.Errorf("%w: principal %q is neither NAME@REALM nor NAME/HOST@REALM", sasl.ErrRefused, n.principal)
 	}
-	mode := realms.Mapped
-	if m.opt.Mode != nil {
-		mode = m.opt.Mode()
-	}
 	unmapped := m.qualify(components[0], components, realm)
 	short, mapped := m.opt.Rules.ShortName(components, realm, m.realm)
 	switch {
 	case len(m.opt.Rules) == 0 && realm != m.realm:
 		return names{}, fmt.Errorf("%w: the client's realm is %q, not %q; other realms need valid rules in auth_to_local",
 			sasl.ErrRefused, realm, m.realm)
-	case mode == realms.Provisional && realm != m.realm:
-		return names{}, fmt.Errorf("%w: the client's realm is %q, and %w", sasl.ErrRefused, realm, sasl.ErrUndecided)
-	case !mode.AppliesRules() && realm != m.realm:
-		return names{}, fmt.Errorf("%w: the client's realm is %q, not %q; an upgraded cluster admits other realms once its zoo.cfg has "+
-			"kerberos.keepUnmappedNames", sasl.ErrRefused, realm, m.realm)
 	case len(m.opt.Rules) == 0:
 		n.identity = unmapped
 	case !mapped:
 		n.identity = n.principal // never shortened, so that it cannot pass for a user of another realm
-	case short == "" && !mode.AppliesRules():
-		n.identity = unmapped
 	case short == "":
 		return names{}, fmt.Errorf("%w: auth_to_local maps %q to an empty name", sasl.ErrRefused, n.principal)
 	default:
 		n.identity = m.qualify(short, components, realm)
 	}
-	if realm != m.realm || unmapped == n.identity {
-		return n, nil
-	}
-	if !mode.AppliesRules() {
-		n.identity, n.alias = unmapped, n.identity
-	} else if mode == realms.Both {
-		n.aliasMayBeSuper = true
+	if m.opt.KeepUnmapped && realm == m.realm && unmapped != n.identity {
 		n.alias = unmapped
 	}
 	return n, nil

@@ -9,19 +9,12 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl/authtolocal"
-	"github.com/zabkeeper/zabkeeper/internal/security/sasl/realms"
 )
-
-func always(mode realms.Mode) func() realms.Mode {
-	return func() realms.Mode { return mode }
-}
 
 func TestMappedNames(t *testing.T) {
 	rules, err := authtolocal.Parse(`RULE:[2:$1](nn)s/.*/hdfs/ DEFAULT`)
 	require.NoError(t, err)
-	short := Options{Rules: rules, RemoveHost: true, RemoveRealm: true, Mode: always(realms.Both)}
-	unconfirmed := short
-	unconfirmed.Mode = always(realms.Unmapped)
+	short := Options{Rules: rules, RemoveHost: true, RemoveRealm: true, KeepUnmapped: true}
 	for _, test := range []struct {
 		o                      Options
 		principal, name, alias string
@@ -31,8 +24,6 @@ func TestMappedNames(t *testing.T) {
 		{short, "nn/host@R", "hdfs", "nn"},
 		{short, "nn/host@S", "hdfs", ""},
 		{Options{Rules: rules}, "nn/host@R", "hdfs/host@R", ""},
-		{unconfirmed, "bob@R", "bob", ""},
-		{unconfirmed, "nn/host@R", "nn", "hdfs"},
 	} {
 		m, keys := newRealm(t, test.o)
 		client, realm, _ := strings.Cut(test.principal, "@")
@@ -47,22 +38,11 @@ func TestMappedNames(t *testing.T) {
 		require.NoError(t, err)
 		name, _ := c.Name()
 		require.Equal(t, test.name, name, test.principal)
-		alias, _ := c.(sasl.Aliased).Alias()
+		alias := c.(sasl.Aliased).Alias()
 		require.Equal(t, test.alias, alias, test.principal)
 		_, err = logIn("alice")
 		require.ErrorIs(t, err, sasl.ErrRefused, test.principal)
 	}
-}
-
-func TestUnconfirmedRulesAdmitTheSameClientsAsNone(t *testing.T) {
-	rules, err := authtolocal.Parse(`RULE:[1:$1](bob)s/.*// DEFAULT`)
-	require.NoError(t, err)
-	m, _ := newRealm(t, Options{Rules: rules, Mode: always(realms.Unmapped)})
-	n, err := m.namesOf([]string{"bob"}, "R")
-	require.NoError(t, err, "the rule gives an empty name")
-	require.Equal(t, names{principal: "bob@R", identity: "bob@R"}, n)
-	_, err = m.namesOf([]string{"alice"}, "S")
-	require.ErrorIs(t, err, sasl.ErrRefused)
 }
 
 func TestOtherSpellingInTheKeytabIsShown(t *testing.T) {

@@ -1,39 +1,17 @@
-// Package realms decides how a server treats Kerberos principals if its zoo.cfg does not say so
-// (design note "Kerberos principals keep their rights").
+// Package realms says which names a server gives to Kerberos principals (design note "Kerberos principals keep their rights").
 //
-// Releases have interpreted the same zoo.cfg in different ways, so each cluster keeps the Mode with which it began. Its
-// servers store that mode in their data directories, and announce it in their hellos, the handshakes between servers.
-//
-// Contract.
-//
-//   - A new data directory has stored its cluster's mode before it gets any data, and so before it serves a client.
-//   - The servers that bootstrap a cluster have stored Mapped by then.
-//   - If the other servers announce no mode, a new directory is Provisional until one of them does.
-//   - Once a directory has data, a hello can change its mode only if that mode is Provisional.
-//   - Version 0.8.0 reads Provisional as Unmapped, and Mapped as Both.
+// Contract: that follows from the server's settings alone. A data directory's files only say whether the settings may leave it open.
 package realms
 
-// Mode says which principals can log in, and under which names. Hellos carry these numbers.
+// Mode says under which names principals log in. Hellos and a server's status carry these numbers. Any other number is that of a
+// server which refuses other realms, whatever its rules say.
 type Mode uint8
 
-// The modes. If the existing servers disagree, a new server adopts the lowest mode other than Provisional.
+// The modes.
 const (
-	// Provisional is the mode of a server that does not know its cluster's mode yet. It behaves like Unmapped. That is
-	// safe: a server that announces no mode is in either Unmapped or Both, the only modes of its release, so a
-	// provisional server grants no right that such a server denies.
-	Provisional Mode = iota
-	// Unmapped is for clusters of 0.7.0 and earlier. It refuses other realms. A client keeps its unmapped name, and its mapped
-	// name is only an alias, which does not make it a super user.
-	Unmapped
-	// Mapped is what ZooKeeper and new clusters do. It admits trusted realms, and a client has only its mapped name.
-	Mapped
-	// Both is for clusters that were bootstrapped with 0.8.0 or 0.9.0. It is like Mapped, but a client of the server's
-	// realm also has the rights of its unmapped name.
-	Both
+	Mapped Mode = 2 // a client has only the name from auth_to_local, as in ZooKeeper
+	Both   Mode = 3 // a client of the server's realm also has the rights of its unmapped name
 )
-
-// AppliesRules reports whether trusted realms are admitted, and clients get their mapped names.
-func (m Mode) AppliesRules() bool { return m == Mapped || m == Both }
 
 // String says what a server with this mode does.
 func (m Mode) String() string {
@@ -48,6 +26,34 @@ func (m Mode) String() string {
 }
 
 // Advice tells operators how to choose a mode.
-const Advice = "write kerberos.keepUnmappedNames on all servers, and restart them; both values admit every realm that the KDC trusts: " +
+const Advice = "write kerberos.keepUnmappedNames on all servers; both values admit every realm that the KDC trusts: " +
 	"false gives clients only their mapped names, as ZooKeeper does, and true also gives those of the server's realm " +
 	"the rights of their unmapped names"
+
+// Settings are what a server's settings say about the names.
+type Settings struct {
+	Mode Mode
+	// HasRules is set if the server has a keytab and valid rules. Otherwise the mode has no effect.
+	HasRules bool
+	// Renames is set if those rules are not just DEFAULT. Otherwise Mapped and Both have the same effect.
+	Renames bool
+	// ByDefault is set if a zoo.cfg does not name the mode.
+	ByDefault bool
+}
+
+// Effect returns a mode in a form that can be compared between servers with these rules, or nil if it has no effect.
+func (s Settings) Effect(mode Mode) *Mode {
+	if !s.HasRules {
+		return nil
+	}
+	if mode == Both && !s.Renames {
+		mode = Mapped
+	}
+	return &mode
+}
+
+// MayJoin reports whether a server without data may follow a leader with this mode. If the default would give its clients other rights
+// than the cluster does, an operator must choose.
+func (s Settings) MayJoin(leaders Mode) bool {
+	return !s.HasRules || !s.ByDefault || *s.Effect(leaders) == Mapped
+}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/security/policy"
-	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -95,8 +94,7 @@ func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered 
 		code = wire.ErrAuthFailed
 	}
 	c.loginFailed("sasl", err)
-	// If the login is undecided, send no reply. After an error, Java's client would try no other server.
-	return token, code, !errors.Is(err, sasl.ErrUndecided)
+	return token, code, true
 }
 
 // countEnsemble counts an auth request with the scheme "ensemble", by whether the client has named this cluster.

@@ -119,7 +119,7 @@ func (c *Conn) Accept(frame []byte) []byte {
 	}
 	c.accepted = true
 	here := resume.Place{Position: int64(current.Zxid), Attached: int64(current.Zxid)}
-	return wire.EndFrame(resume.Terms{Place: here, NamesState: true, Heartbeats: true}.Append(frame), 0)
+	return wire.EndFrame(resume.Terms{Place: here, Heartbeats: true}.Append(frame), 0)
 }
 
 // Resume sets the watches in the body of a setWatches2, and sends the events and replies that the client lacks. It

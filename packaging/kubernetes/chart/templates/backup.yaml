@@ -11,8 +11,7 @@
 {{- $args = append $args "--tls=/etc/zabkeeper-tls" }}
 {{- end }}
 {{- $args = append $args (.destination | default "/backups") }}
-{{- /* It is optional, because the servers of an earlier release write no token, and need none. */}}
-{{- $token := dict "secretKeyRef" (dict "name" (print $.Release.Name "-backup-token") "key" "token" "optional" true) }}
+{{- $token := dict "secretKeyRef" (dict "name" (print $.Release.Name "-backup-token") "key" "token") }}
 {{- $env := list (dict "name" "ZABKEEPER_TOKEN" "valueFrom" $token) }}
 # A backup needs as much memory as a server, so it runs in a pod of its own.
 apiVersion: batch/v1

@@ -14,6 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/rawclient"
 	"github.com/zabkeeper/zabkeeper/internal/system/resources"
 	"github.com/zabkeeper/zabkeeper/node/clients"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -102,7 +103,7 @@ func TestTLSSessionsUseTheEstimatedMemory(t *testing.T) {
 		require.NoError(t, err)
 		return nc.(interface{ NetConn() net.Conn }).NetConn()
 	}
-	counted := func() int64 { return n.clients.Memory()[clients.PartSessions].Bytes }
+	counted := func() int64 { return n.clients.Memory()[usage.Sessions].Bytes }
 	for _, requestBytes := range []int{10, 200_000} {
 		liveBefore, countedBefore := liveBytes(), counted()
 		for range sessions {

@@ -7,8 +7,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/handshake"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/slowdown"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/stats"
-	"github.com/zabkeeper/zabkeeper/node/internal/counters"
-	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
 // These types belong to internal packages, whose comments describe their fields.
@@ -19,16 +17,8 @@ type (
 	Audited = audittrail.Audited
 	// ConnectionThrottle limits how fast clients connect.
 	ConnectionThrottle = handshake.ConnectionThrottle
-	// Counters count events of connections.
-	Counters = counters.Counters
 	// LongMessage is a request or a reply that was close to its limit, or above it.
 	LongMessage = clientlog.LongMessage
-	// Namespace counts the traffic below one child of the root node.
-	Namespace = counters.Namespace
-	// Namespaces holds the counters of every Namespace.
-	Namespaces = counters.Namespaces
-	// Part is a kind of memory that clients can make grow: the tree, the watches or the sessions.
-	Part = usage.Part
 	// Slowdown limits the requests and new sessions of some clients for a time.
 	Slowdown = slowdown.Slowdown
 	// Throttle sets when requests wait and when they are refused.
@@ -37,15 +27,6 @@ type (
 	TokenDeficit = handshake.TokenDeficit
 	// Traffic counts requests, replies and events.
 	Traffic = stats.Traffic
-	// Usage is the memory that a Part uses, and its limit.
-	Usage = usage.Usage
-)
-
-// The values of Part.
-const (
-	PartTree     = usage.Tree
-	PartWatches  = usage.Watches
-	PartSessions = usage.Sessions
 )
 
 // The results of audited operations.

@@ -4,12 +4,13 @@ import (
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
 // warnOfDisks is warnOfMemory for the limit that the disks set for the tree.
 func (s *Service) warnOfDisks(now time.Duration) {
 	s.state.RLock()
-	u := Usage{Part: PartTree, Bytes: s.state.Current().Tree.Bytes(), Max: s.state.DiskLimit().Bytes()}
+	u := usage.Usage{Part: usage.Tree, Bytes: s.state.Current().Tree.Bytes(), Max: s.state.DiskLimit().Bytes()}
 	s.state.RUnlock()
 	switch {
 	case !u.NearLimit():

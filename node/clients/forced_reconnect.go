@@ -12,7 +12,7 @@ import (
 
 // reconnectBelow arranges for Sweep to close the connection once the given part uses fewer than this many bytes. mu is
 // held.
-func (c *Conn) reconnectBelow(part Part, bytes int64) {
+func (c *Conn) reconnectBelow(part usage.Part, bytes int64) {
 	if !c.dialect.SurvivesReconnect() {
 		return
 	}
@@ -23,7 +23,7 @@ func (c *Conn) reconnectBelow(part Part, bytes int64) {
 // reconnectWhenTreeHasSpace arranges for Sweep to close the connection once a full tree of this size has shrunk, or the limit of
 // the disks has risen. mu is held.
 func (c *Conn) reconnectWhenTreeHasSpace(treeBytes int64) {
-	c.reconnectBelow(PartTree, usage.TreeResumeBytes(treeBytes, c.s.opt.TreeBytesMax))
+	c.reconnectBelow(usage.Tree, usage.TreeResumeBytes(treeBytes, c.s.opt.TreeBytesMax))
 	if disks := c.s.state.DiskLimit(); disks.Explains(treeBytes, c.s.opt.TreeBytesMax) {
 		c.reconnectBelow(usage.Disks, usage.TreeResumeBytes(disks.Fill(treeBytes), diskspace.Full))
 	}
@@ -37,7 +37,7 @@ func (s *Service) reconnectRefusedClients() {
 		return
 	}
 	parts := s.Memory()
-	diskFill := s.state.DiskLimit().Fill(parts[PartTree].Bytes)
+	diskFill := s.state.DiskLimit().Fill(parts[usage.Tree].Bytes)
 	if !highest.IsDue(&parts, diskFill) {
 		s.reconnects.Add(highest)
 		return

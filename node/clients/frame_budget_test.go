@@ -319,11 +319,11 @@ func TestTLSBuffersUseFreeMemoryFirst(t *testing.T) {
 		client.call(wire.OpSetData, setTo(20_000))
 	}
 	srv.service.Sweep(stalledAfter)
-	if u := srv.service.Memory()[PartSessions]; u.Bytes > u.Max || slices.ContainsFunc(srv.clients, func(client *peer) bool { return client.writeClosed }) {
+	if u := srv.service.Memory()[usage.Sessions]; u.Bytes > u.Max || slices.ContainsFunc(srv.clients, func(client *peer) bool { return client.writeClosed }) {
 		t.Errorf("memory is free, but the sessions count as %d of %d bytes, or one was disconnected", u.Bytes, u.Max)
 	}
 	srv.clients[0].call(wire.OpCreate, create("/large", 600_000))
-	if u := srv.service.Memory()[PartSessions]; u.Bytes <= u.Max {
+	if u := srv.service.Memory()[usage.Sessions]; u.Bytes <= u.Max {
 		t.Errorf("the tree has taken that memory, but the sessions count as %d of %d bytes", u.Bytes, u.Max)
 	}
 }
@@ -338,7 +338,7 @@ func TestTLSBuffersAreCountedAndFreed(t *testing.T) {
 	for range count {
 		srv.connected().conn.Secure(&tls.ConnectionState{})
 	}
-	used := func() int64 { return srv.service.Memory()[PartSessions].Bytes }
+	used := func() int64 { return srv.service.Memory()[usage.Sessions].Bytes }
 	if used() < count*(ConnectionBytes+usage.TLSIdleBytes) {
 		t.Errorf("%d sessions with TLS count as %d bytes", count, used())
 	}

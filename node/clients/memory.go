@@ -22,23 +22,23 @@ const ConnectionBytes = 10 << 10
 func (c *Conn) Bytes() int64 { return ConnectionBytes + c.tls.Bytes() }
 
 // Memory returns the usage of each part. The caller holds no lock.
-func (s *Service) Memory() [usage.Parts]Usage {
+func (s *Service) Memory() [usage.Parts]usage.Usage {
 	parts := s.memoryWithoutTLS()
-	parts[PartSessions].Bytes += s.tlsBuffers.Excess(s.opt.RoomBytes, parts)
+	parts[usage.Sessions].Bytes += s.tlsBuffers.Excess(s.opt.RoomBytes, parts)
 	return parts
 }
 
-func (s *Service) memoryWithoutTLS() [usage.Parts]Usage {
+func (s *Service) memoryWithoutTLS() [usage.Parts]usage.Usage {
 	sessions := int64(s.conns.Count())*ConnectionBytes + int64(s.locals.Count())*tree.SessionBytes
 	s.state.RLock()
 	defer s.state.RUnlock()
 	s.state.Watches.Lock()
 	defer s.state.Watches.Unlock()
 	current := s.state.Current()
-	return [...]Usage{
-		{Part: PartTree, Bytes: current.Tree.Bytes(), Max: s.opt.TreeBytesMax},
-		{Part: PartWatches, Bytes: current.Watches.Bytes(), Max: s.opt.WatchesBytesMax},
-		{Part: PartSessions, Bytes: sessions + int64(current.Tree.SessionCount())*tree.SessionBytes, Max: s.opt.SessionsBytesMax},
+	return [...]usage.Usage{
+		{Part: usage.Tree, Bytes: current.Tree.Bytes(), Max: s.opt.TreeBytesMax},
+		{Part: usage.Watches, Bytes: current.Watches.Bytes(), Max: s.opt.WatchesBytesMax},
+		{Part: usage.Sessions, Bytes: sessions + int64(current.Tree.SessionCount())*tree.SessionBytes, Max: s.opt.SessionsBytesMax},
 	}
 }
 
@@ -53,11 +53,11 @@ type Holders struct {
 }
 
 // Largest finds the largest users of the part u.Part. It visits every connection. The caller holds no lock.
-func (s *Service) Largest(u Usage) Holders {
+func (s *Service) Largest(u usage.Usage) Holders {
 	switch u.Part {
-	case PartTree:
+	case usage.Tree:
 		return s.largestInTree(u.Bytes)
-	case PartWatches:
+	case usage.Watches:
 		return s.largestWatcher()
 	default:
 		return s.largestAddress()
@@ -149,14 +149,14 @@ func (s *Service) warnOfMemory(now time.Duration) {
 	}
 }
 
-func (s *Service) logNearLimit(u Usage) {
+func (s *Service) logNearLimit(u usage.Usage) {
 	s.warningWithHolders(u).Str("setting", usage.Setting(u.Part)).EmbedObject(diagnosis.MemoryLow).
 		Msgf("the memory for the %s is %d%% full, and growth is refused at 100%%; 'zabkeeper top' shows who uses it",
 			u.Part, u.Bytes*100/u.Max)
 }
 
 // warningWithHolders begins a warning about a part, and names its largest users.
-func (s *Service) warningWithHolders(u Usage) *zerolog.Event {
+func (s *Service) warningWithHolders(u usage.Usage) *zerolog.Event {
 	h := s.Largest(u)
 	e := s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max) //nolint:zerologlint // the caller sends it
 	if h.Subtree != "" {

@@ -8,6 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/output"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/pipeline"
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/replycache"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -212,7 +213,7 @@ func (c *Conn) finishRead(r *pipeline.Request, q *query) (size int, answered boo
 
 	if res.Watch != tree.WatchNone {
 		if added := c.watcher.Add(res); !added {
-			c.reconnectBelow(PartWatches, c.s.watchLimit.ResumeBytes())
+			c.reconnectBelow(usage.Watches, c.s.watchLimit.ResumeBytes())
 			c.dialect.Fail(q.reply, c.dialect.MemoryLimitCode())
 			return q.reply.End(), true
 		}

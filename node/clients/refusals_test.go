@@ -12,6 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/zabkeeper/zabkeeper/node/clients/internal/clientlog"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 	"github.com/zabkeeper/zabkeeper/node/internal/latency"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -125,7 +126,7 @@ func TestNamespaces(t *testing.T) {
 	}
 	srv.settle()
 	const stat = 4 + 68 // before and after the data
-	want := []Namespace{
+	want := []counters.Namespace{
 		{Name: "a", Read: latency.NumberSum{Count: 2, Total: 2 + 10 + 4 + 20 + 2*stat, Least: 2 + 10 + stat, Most: 4 + 20 + stat},
 			Written: latency.NumberSum{Count: 2, Total: 2 + 10 + 4 + 20, Least: 12, Most: 24}},
 		{Name: "c", Read: latency.NumberSum{Count: 1, Total: 2 + stat, Least: 2 + stat, Most: 2 + stat},

@@ -52,7 +52,7 @@ func (w *shedder) Step() worker.Next {
 // shedWatches closes the connections with the most watches until the remaining watches no longer overflow their limit.
 // The sessions of these clients continue.
 func (s *Service) shedWatches() {
-	bytes := s.Memory()[PartWatches].Bytes
+	bytes := s.Memory()[usage.Watches].Bytes
 	if !s.watchLimit.Overflows(bytes) {
 		return
 	}
@@ -80,7 +80,7 @@ func (s *Service) shedTLSBuffers() {
 	}
 	parts := s.memoryWithoutTLS()
 	counted := s.tlsBuffers.Excess(s.opt.RoomBytes, parts)
-	excess := min(counted, parts[PartSessions].Bytes+counted-limit)
+	excess := min(counted, parts[usage.Sessions].Bytes+counted-limit)
 	if excess <= 0 {
 		return
 	}

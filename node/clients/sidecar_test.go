@@ -10,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/access"
 	"github.com/zabkeeper/zabkeeper/internal/sidecar/resume"
 	"github.com/zabkeeper/zabkeeper/node/auth"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -177,7 +178,7 @@ func TestNoticePrecedesTheStateThatItNames(t *testing.T) {
 	}{
 		"a refused read": {false, func(_ *sharedServer, p *peer) { p.write(1, wire.OpGetData, get("/t/a")) }, []string{"-22:0", "1:-102", "2:0"}},
 		"a trial":        {true, func(_ *sharedServer, p *peer) { p.write(1, wire.OpGetData, get("/t/a")) }, []string{"1:0", "2:0"}},
-		"a limit":        {false, func(_ *sharedServer, p *peer) { p.conn.reconnectBelow(PartTree, 1) }, []string{"-22:0", "2:0"}},
+		"a limit":        {false, func(_ *sharedServer, p *peer) { p.conn.reconnectBelow(usage.Tree, 1) }, []string{"-22:0", "2:0"}},
 		"a withheld event": {false, func(srv *sharedServer, p *peer) {
 			p.expect(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte("/t/a")}).Append(nil), wire.OK)
 			srv.loggedInAs("a", "pw").expect(wire.OpSetData, set("/t/a"), wire.OK)

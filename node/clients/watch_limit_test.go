@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -53,7 +54,7 @@ func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
 	leaker, other := srv.dialFrom("leaker:1"), srv.connected()
 	leaker.connect(wire.ConnectResponse{})
 	leaker.leakWatches("/leak")
-	if used := srv.service.Memory()[PartWatches].Bytes; used > watchLimit+watchBytesBorrowed {
+	if used := srv.service.Memory()[usage.Watches].Bytes; used > watchLimit+watchBytesBorrowed {
 		t.Fatalf("the watches take %d bytes", used)
 	}
 	for i := range 200 {

@@ -9,10 +9,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
-	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 	"github.com/zabkeeper/zabkeeper/node/internal/latency"
+	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
 const (
@@ -36,7 +36,7 @@ type counts struct {
 	elections, pauses, expired uint64
 	syncs, writes              durations
 	longSyncs                  uint64
-	refused                    map[clients.Part]uint64
+	refused                    map[usage.Part]uint64
 	refusedForDisks            uint64
 }
 
@@ -77,11 +77,11 @@ func (m *Monitor) counts() counts {
 		syncs:     countSlow(e.Sync.Get(), slowSync),
 		writes:    countSlow(m.clients.Counters.Writes.Get(), slowWrite),
 		longSyncs: e.LongSyncs.Load(),
-		refused:   map[clients.Part]uint64{},
+		refused:   map[usage.Part]uint64{},
 	}
 	c.refusedForDisks = counters.DiskRefused.Of(m.clientCounters()).Load()
 	for part := range m.clients.Counters.GrowthRefused {
-		c.refused[clients.Part(part)] = m.clients.Counters.GrowthRefused[part].Load()
+		c.refused[usage.Part(part)] = m.clients.Counters.GrowthRefused[part].Load()
 	}
 	return c
 }

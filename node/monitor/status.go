@@ -8,6 +8,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/engine"
+	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 	"github.com/zabkeeper/zabkeeper/node/internal/latency"
 	"github.com/zabkeeper/zabkeeper/node/internal/state"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -109,9 +110,9 @@ func (m *Monitor) requests() requestStatistics {
 }
 
 // clientCounters returns zeros for a stand-in, so that dashboards find the same metrics in both phases.
-func (m *Monitor) clientCounters() *clients.Counters {
+func (m *Monitor) clientCounters() *counters.Counters {
 	if m.standIn != nil {
-		return new(clients.Counters)
+		return new(counters.Counters)
 	}
 	return &m.clients.Counters
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/files/atomicfile"
+	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 )
@@ -78,7 +79,7 @@ func changeOwner(dir string, user int) error {
 // zoo.cfg that is written from the environment, but still reads a java.env in the directory where the operator's file
 // would be.
 func containerStartup(c *config.Container) Startup {
-	if exists(c.Own) {
+	if ospath.Exists(c.Own) {
 		return Startup{zoocfg: c.Own}
 	}
 	s := Startup{zoocfg: filepath.Join(c.Data, c.File)}

@@ -10,15 +10,11 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
-
-func exists(file string) bool {
-	_, err := os.Stat(file)
-	return err == nil
-}
 
 func containerFiles() config.ContainerFiles {
 	files := config.ContainerFiles{Read: textfile.Read, Mounted: mounted, Holds: server.HoldsData}
@@ -61,18 +57,18 @@ func LinkRunsContainer(command string, stderr io.Writer) (bool, error) {
 	found, err := (&reading{invocation: &invocation{installation: zkscripts.OfLink()}}).find()
 	zoocfg := found.zoocfg
 	switch {
-	case zkscripts.InOwnImage() && !exists(filepath.Join(zkscripts.BesideLink(), "zoo.cfg")):
+	case zkscripts.InOwnImage() && !ospath.Exists(filepath.Join(zkscripts.BesideLink(), "zoo.cfg")):
 		return true, nil
 	case !hasContainerSigns():
 		return false, nil
 	}
 	guessed, envErr := config.FromEnvironment(os.Environ(), mounted("/bitnami") || mounted("/bitnami/zookeeper"), textfile.Read)
 	if envErr != nil {
-		return err == nil && !exists(zoocfg), nil
+		return err == nil && !ospath.Exists(zoocfg), nil
 	}
 	hasData, _, _ := server.HoldsData(guessed.Data)
-	ranThere := hasData && (exists(filepath.Join(guessed.Data, guessed.File)) || exists(guessed.Own))
-	if err == nil && !exists(zoocfg) {
+	ranThere := hasData && (ospath.Exists(filepath.Join(guessed.Data, guessed.File)) || ospath.Exists(guessed.Own))
+	if err == nil && !ospath.Exists(zoocfg) {
 		// If there are more of the images' variables than warnings about them, at least one variable has an effect.
 		return ranThere || os.Getpid() == 1 || len(containerSigns()) > len(guessed.Warnings), nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
@@ -32,12 +33,12 @@ func (r *reading) find() (Startup, error) {
 			continue
 		}
 		s, err := r.fileIn(dir, defaultDirectory)
-		if err == nil && exists(inWorkingDir) && !sameFile("conf", dir) {
+		if err == nil && ospath.Exists(inWorkingDir) && !sameFile("conf", dir) {
 			err = fmt.Errorf("both %s and %s exist; name the directory with --config", inWorkingDir, s.zoocfg)
 		}
 		return s, err
 	}
-	if exists(inWorkingDir) {
+	if ospath.Exists(inWorkingDir) {
 		return r.onlyReadFilesIn(Startup{zoocfg: inWorkingDir}, "conf"), nil
 	}
 	return r.fileIn("/etc/zookeeper", defaultDirectory)
@@ -46,11 +47,11 @@ func (r *reading) find() (Startup, error) {
 // hasSettings reports whether dir holds the settings of a ZooKeeper installation. If it does, the search ends there, so
 // that a wrong ZOOCFG cannot lead to another installation.
 func (r *reading) hasSettings(dir string) bool {
-	if exists(filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))) {
+	if ospath.Exists(filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))) {
 		return true
 	}
 	s, _ := r.fileIn(dir, defaultDirectory) // the caller gets the error again
-	return exists(s.zoocfg)
+	return ospath.Exists(s.zoocfg)
 }
 
 // checkWorkingDirectory returns an error if a server would start without its data. If the working directory had a
@@ -62,7 +63,7 @@ func checkWorkingDirectory(zoocfg, file string) error {
 	if file != "" && filepath.Base(file) != file {
 		return nil
 	}
-	if !exists(inWorkingDir) || sameFile("conf", filepath.Dir(zoocfg)) || exists(filepath.Join("bin", "zkServer.sh")) {
+	if !ospath.Exists(inWorkingDir) || sameFile("conf", filepath.Dir(zoocfg)) || ospath.Exists(filepath.Join("bin", "zkServer.sh")) {
 		return nil
 	}
 	if hasOwnData(inWorkingDir) && !hasOwnData(zoocfg) {
@@ -90,7 +91,7 @@ func (r *reading) fileIn(dir string, dirIsFixed bool) (Startup, error) {
 		return s, err
 	}
 	if chosen := s.launch.Variables["ZOOCFGDIR"]; chosen != "" && !sameFile(chosen, dir) {
-		if !exists(filepath.Join(chosen, cmp.Or(r.file, "zoo.cfg"))) && !exists(s.launch.Variables["ZOOCFG"]) && !dirIsFixed {
+		if !ospath.Exists(filepath.Join(chosen, cmp.Or(r.file, "zoo.cfg"))) && !ospath.Exists(s.launch.Variables["ZOOCFG"]) && !dirIsFixed {
 			return r.fileIn(dir, fixedDirectory)
 		}
 		dir = chosen

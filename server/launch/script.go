@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
@@ -106,7 +107,7 @@ func (s *Script) CheckDataExists() error {
 		return nil
 	}
 	for _, dir := range []string{p.Config.Data, p.Config.DataLogDir} {
-		if folder := filepath.Join(dir, "version-2"); dir != "" && !exists(folder) {
+		if folder := filepath.Join(dir, "version-2"); dir != "" && !ospath.Exists(folder) {
 			return misconfigured(fmt.Errorf("%s is missing, and %s is set; mount the disk, or create the directory", folder, name))
 		}
 	}

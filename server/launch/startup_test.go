@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 	"github.com/zabkeeper/zabkeeper/server"
 )
@@ -201,8 +202,8 @@ func TestLinkRunsOnlyWhatZooKeeperWould(t *testing.T) {
 		inv := linkIn(test.link, "status")
 		inv.file = test.file
 		s, err := inv.startup(t.Context())
-		if got := describe(s, err); got != "quota" || exists(home+"/ran") {
-			t.Fatalf("%+v: the link is %s, and has run the file: %t; %v", test, got, exists(home+"/ran"), err)
+		if got := describe(s, err); got != "quota" || ospath.Exists(home+"/ran") {
+			t.Fatalf("%+v: the link is %s, and has run the file: %t; %v", test, got, ospath.Exists(home+"/ran"), err)
 		}
 	}
 }
@@ -212,13 +213,13 @@ func TestCheckRunsNothingThatOthersCanChange(t *testing.T) {
 	home := install(t, "", map[string]string{"bin/zkEnv.sh": usualZkEnv + ": >HOME/ran"})
 	require.NoError(t, os.Chmod(home+"/bin", 0o777))
 	_, warnings, err := checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
-	if err != nil || exists(home+"/ran") || !strings.Contains(warnings.Error(), "another user") {
-		t.Errorf("ran %t, with the warnings %v: %v", exists(home+"/ran"), warnings, err)
+	if err != nil || ospath.Exists(home+"/ran") || !strings.Contains(warnings.Error(), "another user") {
+		t.Errorf("ran %t, with the warnings %v: %v", ospath.Exists(home+"/ran"), warnings, err)
 	}
 	t.Setenv("ZOOBINDIR", home+"/bin")
 	_, _, err = checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
-	if want := os.Geteuid() != 0; err != nil || exists(home+"/ran") != want {
-		t.Errorf("with ZOOBINDIR: ran %t, want %t: %v", exists(home+"/ran"), want, err)
+	if want := os.Geteuid() != 0; err != nil || ospath.Exists(home+"/ran") != want {
+		t.Errorf("with ZOOBINDIR: ran %t, want %t: %v", ospath.Exists(home+"/ran"), want, err)
 	}
 }
 
@@ -241,7 +242,7 @@ func TestCheckAsRootRunsNothingOfOtherUsers(t *testing.T) {
 			require.NoError(t, os.Chown(filepath.Join(home, foreign), 1000, 1000))
 		}
 		_, warnings, _ := checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
-		if ran := exists(home + "/ran"); ran != (foreign == "") || ran == strings.Contains(warnings.Error(), "another user") {
+		if ran := ospath.Exists(home + "/ran"); ran != (foreign == "") || ran == strings.Contains(warnings.Error(), "another user") {
 			t.Errorf("another user owns %q: ran %t, with the warnings %v", foreign, ran, warnings)
 		}
 	}

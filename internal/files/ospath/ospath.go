@@ -3,11 +3,13 @@
 // Windows has paths that are neither absolute nor relative to the working directory: /tmp begins at
 // the root of the current drive, and D:data on another drive. They must not be joined to a folder.
 //
-// Contract: it reads the working directory, and no file.
+// Contract: it reads the working directory and the names of files, and opens no file.
 package ospath
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -42,4 +44,16 @@ func BelowWorkingDirectory(path string) (string, error) {
 		return "", fmt.Errorf("%s is relative, and the working directory is unknown: %w", path, err)
 	}
 	return filepath.Join(here, path), nil
+}
+
+// Exists reports whether a path is known to lead to a file or directory.
+func Exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// IsMissing reports whether a path is known to lead nowhere. If this user may not look there, Exists is false too.
+func IsMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
 }

@@ -6,12 +6,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
 	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/settings/staging"
@@ -81,18 +81,13 @@ func (f Flag) namesSecret() bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-func isMissing(file string) bool {
-	_, err := os.Stat(file)
-	return errors.Is(err, fs.ErrNotExist)
-}
-
 // serverFile chooses among the certificates that 'zabkeeper cert' has written.
 func (f Flag) serverFile(id uint32, t *config.Table) string {
 	numbered := filepath.Join(f.Path, certificates.ServerFile(id))
 	if t == nil || t.Row(id) == nil {
 		return cmp.Or(certificates.AnyServerFile(f.Path), numbered)
 	}
-	if f.Choice == ByNumber && !isMissing(f.Staged.Path(numbered)) {
+	if f.Choice == ByNumber && !ospath.IsMissing(f.Staged.Path(numbered)) {
 		return numbered
 	}
 	file := certificates.FileFor(f.Path, t.Row(id).Host)
@@ -184,7 +179,7 @@ func (f Flag) Check(c *config.Config, t *config.Table) error {
 		}
 		return nil
 	// If the table has no row for this server, Config.Validate reports that.
-	case !isMissing(c.TLS.Certificate) || t.Row(c.ID) == nil:
+	case !ospath.IsMissing(c.TLS.Certificate) || t.Row(c.ID) == nil:
 		return nil
 	case f.Choice == ByHostOrAny:
 		return fmt.Errorf("%s has no server's certificate for %s: run this on a server's machine, "+

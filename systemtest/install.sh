@@ -6,11 +6,9 @@ set -euo pipefail
 packages=(default-jdk-headless maven python3-venv python3-kazoo python3-pure-sasl python3-kerberos zookeeper libcurator-recipes-java
   krb5-kdc krb5-admin-server krb5-user tmux zsh git chromium prometheus rpm gcc libc6-dev libssl-dev dpkg-dev debootstrap
   systemd-container nftables iproute2 strace openssh-client qemu-user curl jq openssl valgrind logrotate sudo ansible-core)
-services=(krb5-kdc krb5-admin-server prometheus logrotate) # each has the name of its package
-if [ $# -gt 0 ]; then
-  packages=("$@")
-  services=()
-fi
+declare -A service_of=([krb5-kdc]=krb5-kdc [krb5-admin-server]=krb5-admin-server [prometheus]=prometheus [logrotate]=logrotate
+  [haproxy]=haproxy [etcd-server]=etcd)
+if [ $# -gt 0 ]; then packages=("$@"); fi
 
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
 missing=()
@@ -18,14 +16,14 @@ for package in "${packages[@]}"; do installed "$package" || missing+=("$package"
 [ ${#missing[@]} -gt 0 ] || exit 0
 if ! command -v apt-get >/dev/null || [ "$(id -u)" != 0 ]; then
   echo "These Debian packages are missing: ${missing[*]}" >&2
-  echo "Install them with 'sudo systemtest/install.sh'. 'make test' needs none of them." >&2
+  echo "Install them with 'sudo systemtest/install.sh${*:+ $*}'. 'make test' needs none of them." >&2
   exit 1
 fi
 
 # Debian starts a service when it installs the package, unless policy-rc.d forbids it, and enables it in any case.
 policy=/usr/sbin/policy-rc.d
 new_services=()
-for service in "${services[@]}"; do installed "$service" || new_services+=("$service"); done
+for package in "${missing[@]}"; do [ -z "${service_of[$package]:-}" ] || new_services+=("${service_of[$package]}"); done
 disable_services() {
   local service
   for service in "${new_services[@]}"; do

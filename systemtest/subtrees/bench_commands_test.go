@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ var (
 	benchJobs   = flag.String("jobs", "", "measure the jobs whose names match this regular expression")
 	benchShapes = flag.String("shapes", "wide,deep,kafka", "the shapes of the trees")
 	benchZnodes = flag.Int("znodes", 10_000, "the size of the larger trees; the smaller ones have a tenth")
-	benchPeers  = flag.Bool("peers", true, "also measure zkCli.sh and kazoo on ZooKeeper")
+	benchPeers  = flag.Bool("peers", true, "also measure zkCli.sh and kazoo on ZooKeeper, HAProxy and etcdctl")
 	benchPage   = flag.String("page", "", "measure only what this page of benchmarks shows, and write its table")
 )
 
@@ -97,15 +98,18 @@ func TestBenchCommands(t *testing.T) {
 	}
 	if *benchPage != "" {
 		writeTable(t, measureJobs(t, "kafka", *benchZnodes, benchDelay, func(j job) bool { return j.onPage }))
-	} else {
-		measureGrowth(t)
+		return
+	}
+	names, err := regexp.Compile(*benchJobs)
+	require.NoError(t, err)
+	measurePairs(t, names)
+	if slices.ContainsFunc(jobs, func(j job) bool { return names.MatchString(j.name) }) {
+		measureGrowth(t, names)
 	}
 }
 
 // measureGrowth measures the chosen jobs in all conditions, and lists those that grow faster than their input.
-func measureGrowth(t *testing.T) {
-	names, err := regexp.Compile(*benchJobs)
-	require.NoError(t, err)
+func measureGrowth(t *testing.T, names *regexp.Regexp) {
 	var steep []string
 	for i, shape := range strings.Split(*benchShapes, ",") {
 		chosen := func(j job) bool { return names.MatchString(j.name) && (i == 0 || !j.anyShape) }

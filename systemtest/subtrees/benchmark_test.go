@@ -24,7 +24,7 @@ import (
 )
 
 // fill creates a tidy tree with this many znodes below root. Each parent has fanOut children.
-func fill(b *testing.B, c *client.Client, root string, znodes, fanOut int) {
+func fill(b testing.TB, c *client.Client, root string, znodes, fanOut int) {
 	b.Helper()
 	paths := []string{root}
 	ops := new(client.Ops).Create(root, nil, client.CreateOptions{})
@@ -49,7 +49,7 @@ type cost struct {
 
 var peakMemory = regexp.MustCompile(`VmHWM:\s*(\d+) kB`)
 
-func measure(b *testing.B, program string, args ...string) cost {
+func measure(b testing.TB, program string, args ...string) cost {
 	b.Helper()
 	return measureCommand(b, exec.CommandContext(b.Context(), program, args...), 0, 0)
 }

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/go-zookeeper/zk"
+
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
 	"github.com/zabkeeper/zabkeeper/internal/parallel"
@@ -57,6 +59,13 @@ func (h helper) run(name string) error {
 	switch name {
 	case "walk":
 		return h.walk()
+	case "client":
+		return h.inTurn(func(int) error {
+			_, _, err := c.Get(ctx, "/app")
+			return err
+		})
+	case "go-zookeeper":
+		return h.getWithGoZooKeeper()
 	case "Cache":
 		return h.fillCache()
 	case "Room":
@@ -195,6 +204,18 @@ func (h helper) walk() error {
 		level = slices.Concat(children...)
 	}
 	return nil
+}
+
+func (h helper) getWithGoZooKeeper() error {
+	conn, _, err := zk.Connect(h.options.Servers, 10*time.Second, zk.WithLogInfo(false))
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return h.inTurn(func(int) error {
+		_, _, err := conn.Get("/app")
+		return err
+	})
 }
 
 func (h helper) fillCache() error {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
@@ -84,24 +86,20 @@ func (w *workbench) measure(t *testing.T, j job, program, line string) cost {
 		linesMax = w.znodes + 1
 	}
 	w.prepare(t, j.before...)
-	trips, serverTime := w.trips.Load(), w.serverCPUSeconds(t)
+	trips, serverTime := w.trips.Load(), cpuSecondsOf(t, w.server.PID())
 	c := measureCommand(t, cmd, j.status, linesMax)
 	c.trips = w.trips.Load() - trips
-	c.cpuSeconds += w.serverCPUSeconds(t) - serverTime
+	c.cpuSeconds += cpuSecondsOf(t, w.server.PID()) - serverTime
 	w.prepare(t, j.after...)
 	return c
 }
 
-func (w *workbench) serverCPUSeconds(t *testing.T) float64 {
-	const userField, ticksPerSecond = 13, 100
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", w.server.PID()))
-	if err != nil { // only Linux has that file
-		return 0
+func cpuSecondsOf(t *testing.T, pid int) float64 {
+	usage, err := process.Read(pid)
+	if runtime.GOOS == "linux" { // elsewhere, the time is unknown
+		require.NoError(t, err)
 	}
-	var user, system float64
-	_, err = fmt.Sscan(strings.Join(strings.Fields(string(stat))[userField:], " "), &user, &system)
-	require.NoError(t, err)
-	return (user + system) / ticksPerSecond
+	return usage.CPU.Seconds()
 }
 
 // recipeLine has the arguments of the programs that run a recipe. A recipe has a participant for every ten znodes.

@@ -89,6 +89,7 @@ type Balancer struct {
 	slots      chan struct{}  // a semaphore: one token for each client connection
 	started    time.Time
 	ledgers    ledgerMemory
+	frames     framePool
 
 	mu       sync.Mutex
 	backends []*backend    // one for each server

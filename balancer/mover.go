@@ -189,6 +189,9 @@ func (c *mover) forward(requests []byte) (rest []byte) {
 		r, unsent := c.relay, c.ledger.Unsent()
 		c.mu.Unlock()
 		r.send(unsent, now)
+		c.mu.Lock()
+		c.ledger.NoteSent()
+		c.mu.Unlock()
 		c.sending.Unlock()
 		if !waits {
 			break

@@ -328,6 +328,7 @@ func (b *Balancer) noteSession(r *relay, s *backend, frame []byte) {
 func (b *Balancer) ledgerOptions() conntrack.Options {
 	o := conntrack.Options{
 		Memory:         &b.ledgers,
+		Buffers:        &b.frames,
 		PipelineWrites: b.o.PipelineWrites,
 		AsLogged:       tree.AsLogged,
 	}

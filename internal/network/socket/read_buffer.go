@@ -19,7 +19,7 @@ var (
 	burstsLent atomic.Int32
 )
 
-// ReadBuffer is the space for the reads of one connection. It is small, except while reads fill it. The zero value is ready for use.
+// ReadBuffer is the space for the reads of one connection. It is small, except after long reads. The zero value is ready for use.
 type ReadBuffer struct {
 	own      []byte
 	borrowed *[burstBytes]byte
@@ -28,7 +28,7 @@ type ReadBuffer struct {
 // Next returns the space for the next read, given how many bytes the last one has filled. Those must no longer be in use.
 func (b *ReadBuffer) Next(filled int) []byte {
 	switch {
-	case b.borrowed != nil && filled < burstBytes:
+	case b.borrowed != nil && !keepsBurst(filled):
 		b.Release()
 	case b.borrowed != nil, filled < idleBufferBytes:
 	case burstsLent.Add(1) > burstsMax:
@@ -43,6 +43,12 @@ func (b *ReadBuffer) Next(filled int) []byte {
 		b.own = make([]byte, idleBufferBytes)
 	}
 	return b.own
+}
+
+// keepsBurst reports whether borrowed space serves for another read. A large value tends to follow another, but the
+// read may also wait for long. So that guess may use only half of the spaces.
+func keepsBurst(filled int) bool {
+	return filled == burstBytes || filled >= idleBufferBytes && burstsLent.Load() <= burstsMax/2
 }
 
 // Release returns borrowed space. Call it after the last read.

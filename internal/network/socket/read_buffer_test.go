@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestReadBuffersBorrowOnlyWhileFullAndUpToALimit(t *testing.T) {
+func TestScarceSpaceIsBorrowedOnlyWhileFullAndUpToALimit(t *testing.T) {
 	buffers := make([]ReadBuffer, burstsMax+1)
 	for i := range buffers {
 		defer buffers[i].Release()
@@ -20,4 +20,12 @@ func TestReadBuffersBorrowOnlyWhileFullAndUpToALimit(t *testing.T) {
 	require.Len(t, buffers[0].Next(burstBytes), burstBytes)
 	require.Len(t, buffers[0].Next(burstBytes-1), idleBufferBytes)
 	require.Len(t, last.Next(idleBufferBytes), burstBytes)
+}
+
+func TestReadBufferKeepsPlentifulSpaceUntilAShortRead(t *testing.T) {
+	var b ReadBuffer
+	defer b.Release()
+	require.Len(t, b.Next(idleBufferBytes), burstBytes)
+	require.Len(t, b.Next(200_000), burstBytes)
+	require.Len(t, b.Next(100), idleBufferBytes)
 }

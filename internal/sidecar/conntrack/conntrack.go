@@ -22,6 +22,7 @@ import (
 // Options are what a balancer gives a ledger.
 type Options struct {
 	Memory      Memory
+	Buffers     Buffers     // nil to allocate each
 	Credentials Credentials // nil if a SASL login prevents a move
 	// PipelineWrites sends a write even while earlier reads await their replies. If the server applies the write and is
 	// then lost, the connection ends, because no other server can answer those reads from the state before the write.
@@ -69,6 +70,9 @@ func Open(request wire.ConnectRequest, frame []byte, o Options, nowMs int64) (_ 
 	forClient = wire.EndFrame(reply.Append(wire.BeginFrame(nil)), 0)
 	if !accepted {
 		return nil, forClient
+	}
+	if o.Buffers == nil {
+		o.Buffers = heap{}
 	}
 	l := &Ledger{terms: terms, options: o, memory: account{shared: o.Memory}, heardMs: nowMs}
 	l.session = wire.ConnectRequest{TimeoutMs: reply.TimeoutMs, SessionID: reply.SessionID, Password: reply.Password[:]}

@@ -281,6 +281,23 @@ func TestLongReplyWaitsUntilItIsComplete(t *testing.T) {
 	require.Less(t, c.shared.bytes, 1000)
 }
 
+func TestLongFramesReturnTheirBuffersAfterUse(t *testing.T) {
+	value := strings.Repeat("x", 100_000)
+	c := open(t)
+	c.send(write(1, value))
+	c.NoteSent()
+	c.pass(reply(1, 101, wire.OK, []byte(value)))
+	c.Space()
+	require.Equal(t, 2, c.pool.returned)
+	require.Zero(t, c.shared.bytes)
+
+	c.FromClient(write(2, value), 0)
+	beingSent := c.Unsent()
+	c.pass(ok(2, 102))
+	c.Space()
+	require.Equal(t, write(2, value), beingSent)
+}
+
 func TestLongReplyWithoutMemoryIsPassedOnAsItArrives(t *testing.T) {
 	long := reply(1, 101, wire.OK, make([]byte, 100_000))
 	for arrived, why := range map[int]Reason{50_000: Interrupted, len(long): None} {

@@ -16,6 +16,19 @@ const (
 	opened    = 100 // the zxid of the session
 )
 
+// spoilingBuffers overwrites what it gets back, as another connection would. It counts the long buffers among those.
+type spoilingBuffers struct {
+	heap
+	returned int
+}
+
+func (s *spoilingBuffers) Put(b []byte) {
+	clear(b[:cap(b)])
+	if cap(b) > bufferBytes {
+		s.returned++
+	}
+}
+
 // limitedMemory implements Memory.
 type limitedMemory struct{ bytes, limit int }
 
@@ -29,13 +42,14 @@ type connection struct {
 	*Ledger
 	t      *testing.T
 	shared limitedMemory
+	pool   spoilingBuffers
 	nowMs  int64
 }
 
 func open(t *testing.T) *connection {
 	t.Helper()
 	c := &connection{t: t, shared: limitedMemory{limit: 64 << 20}}
-	c.Ledger, _ = Open(wire.ConnectRequest{}, greeting(opened), Options{Memory: &c.shared, AsLogged: tree.AsLogged}, 0)
+	c.Ledger, _ = Open(wire.ConnectRequest{}, greeting(opened), Options{Memory: &c.shared, Buffers: &c.pool, AsLogged: tree.AsLogged}, 0)
 	require.NotNil(t, c.Ledger)
 	t.Cleanup(func() {
 		c.Close()

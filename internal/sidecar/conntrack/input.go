@@ -15,15 +15,17 @@ func (in *input) unhandled() []byte { return in.buf[in.first:] }
 func (in *input) memory() int { return max(0, cap(in.buf)-bufferBytes) }
 
 // space returns the free part of the buffer, which is large enough for the frame that has begun.
-func (in *input) space() []byte {
+func (in *input) space(buffers Buffers) []byte {
 	rest := in.unhandled()
 	size := bufferBytes
 	if len(rest) >= replyHeadBytes {
 		size = max(size, frameBytes(rest))
 	}
 	switch {
-	case size != cap(in.buf):
-		in.buf = append(make([]byte, 0, size), rest...)
+	case cap(in.buf) < size, cap(in.buf) > 2*size, size == bufferBytes && cap(in.buf) > size:
+		old := in.buf
+		in.buf = append(buffers.Get(size), rest...)
+		buffers.Put(old)
 	case in.first > 0:
 		in.buf = append(in.buf[:0], rest...)
 	}

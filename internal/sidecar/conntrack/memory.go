@@ -6,6 +6,19 @@ type Memory interface {
 	Add(bytes int) (fits bool)
 }
 
+// Buffers provides a ledger's buffers, and takes back those whose bytes are no longer in use.
+type Buffers interface {
+	// Get returns an empty buffer with room for at least size bytes, and at most twice as many.
+	Get(size int) []byte
+	Put(b []byte)
+}
+
+// heap is the Buffers that reuses nothing.
+type heap struct{}
+
+func (heap) Get(size int) []byte { return make([]byte, 0, size) }
+func (heap) Put([]byte)          {}
+
 // bufferBytes is the size of the buffers that a ledger keeps while its connection is idle.
 const bufferBytes = 8 << 10
 

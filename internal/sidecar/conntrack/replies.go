@@ -11,7 +11,8 @@ const replyHeadBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes
 
 // Space returns the buffer for the server's next bytes. The caller then calls FromServer.
 func (l *Ledger) Space() []byte {
-	space := l.input.space()
+	l.requests.putDropped(l.options.Buffers)
+	space := l.input.space(l.options.Buffers)
 	l.count()
 	return space
 }

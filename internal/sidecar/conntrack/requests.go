@@ -43,7 +43,7 @@ func (l *Ledger) FromClient(b []byte, nowMs int64) (n int, waits bool) {
 	if l.passing {
 		n = len(b)
 	}
-	q.add(b[:n])
+	q.add(b[:n], l.options.Buffers)
 	if !l.count() {
 		l.stay(OutOfMemory)
 	}
@@ -91,6 +91,9 @@ func (l *Ledger) Unsent() []byte {
 	return unsent
 }
 
+// NoteSent notes that the caller no longer uses the result of Unsent, so that its memory can be reused.
+func (l *Ledger) NoteSent() { l.requests.sending = false }
+
 func opOf(request []byte) wire.OpCode {
 	return wire.OpCode(int32(binary.BigEndian.Uint32(request[requestHeadBytes-4:])))
 }
@@ -107,13 +110,16 @@ type requests struct {
 	sent    int // the present server has the bytes before this
 	missing int // bytes of the newest frame that have yet to arrive
 	reads   int // how many are not writes
+
+	sending bool   // the caller may still use the result of takeUnsent
+	dropped []byte // the former buf, while the reply to its last request is being processed
 }
 
 func (q *requests) len() int { return len(q.buf) - q.first }
 
 func (q *requests) memory() int { return max(0, cap(q.buf)-bufferBytes) }
 
-func (q *requests) add(b []byte) {
+func (q *requests) add(b []byte, buffers Buffers) {
 	if q.first >= q.len() { // compacting costs no more than appending the answered requests did
 		q.buf = slices.Delete(q.buf, 0, q.first)
 		q.sent -= q.first
@@ -121,7 +127,12 @@ func (q *requests) add(b []byte) {
 	}
 	// Make room for the rest of a long frame at once, but not on the word of its header alone.
 	if len(q.buf)+len(b) > max(cap(q.buf), bufferBytes) {
-		q.buf = slices.Grow(q.buf, len(b)+min(q.missing, growthBytesMax))
+		more := len(b) + min(q.missing, growthBytesMax)
+		if cap(q.buf) <= bufferBytes {
+			q.buf = append(buffers.Get(len(q.buf)+more), q.buf...)
+		} else {
+			q.buf = slices.Grow(q.buf, more)
+		}
 	}
 	q.buf = append(q.buf, b...)
 }
@@ -142,13 +153,23 @@ func (q *requests) remove(oldest []byte) {
 	}
 	q.first += len(oldest)
 	q.sent = max(q.sent, q.first)
-	q.shrink()
+	if old := q.shrink(); old != nil && !q.sending {
+		q.dropped = old
+	}
 }
 
 func (q *requests) takeUnsent() []byte {
 	unsent := q.buf[q.sent:]
 	q.sent = len(q.buf)
+	q.sending = true
 	return unsent
+}
+
+func (q *requests) putDropped(buffers Buffers) {
+	if q.dropped != nil {
+		buffers.Put(q.dropped)
+		q.dropped = nil
+	}
 }
 
 // sendAgain marks all requests as unsent.
@@ -159,12 +180,13 @@ func (q *requests) dropSent() {
 	q.shrink()
 }
 
-// shrink drops the buffer if it has grown and holds no more requests. It must not overwrite the buffer's bytes, because
-// the caller may still be sending them.
-func (q *requests) shrink() {
+// shrink drops the buffer if it has grown and holds no more requests, and then returns it. It must not overwrite the
+// buffer's bytes, because the caller may still be sending them.
+func (q *requests) shrink() (old []byte) {
 	if q.len() == 0 && cap(q.buf) > bufferBytes {
-		q.buf = nil
+		old, q.buf = q.buf, nil
 		q.first = 0
 		q.sent = 0
 	}
+	return old
 }

@@ -22,7 +22,7 @@ import (
 // larger than any request.
 const replyBytesMax = 64 << 20
 
-// framePartBytes is how much of a frame is read at a time.
+// framePartBytes is how much of a long frame must arrive to count as progress.
 const framePartBytes = 64 << 10
 
 // frameGrowth is how many bytes a frame may allocate for each one that has arrived. One step covers the largest znode.
@@ -296,11 +296,12 @@ func readFrameInParts(in *bufio.Reader, limit int, arrived func()) ([]byte, erro
 		if len(body) == cap(body) {
 			body = append(make([]byte, 0, min(n, frameGrowth*max(len(body), framePartBytes))), body...)
 		}
-		end := min(len(body)+framePartBytes, cap(body))
-		if _, err := io.ReadFull(in, body[len(body):end]); err != nil {
+		space := body[len(body):cap(body)]
+		got, err := io.ReadAtLeast(in, space, min(framePartBytes, len(space)))
+		if err != nil {
 			return nil, err
 		}
-		body = body[:end]
+		body = body[:len(body)+got]
 		arrived()
 	}
 	return body, nil

@@ -98,6 +98,9 @@ func TestTopFindsAndStopsClientsOfOtherServers(t *testing.T) {
 	if o := c.askTop(2, owner).Owner; o.Address != "10.0.0.7:1234" || !o.Connected || o.Session != fmt.Sprintf("0x%x", holder.SessionID()) {
 		t.Errorf("%+v", o)
 	}
+	alice, bob := uint64(holder.SessionID()), uint64(watcher.SessionID())
+	addresses := top.Request{Op: top.OpAddresses, Sessions: []uint64{alice, bob, 1}}
+	require.Equal(t, map[uint64]string{alice: "10.0.0.7:1234", bob: "10.0.0.8:1234"}, c.askTop(2, addresses).Addresses)
 
 	token := c.askTop(0, top.Request{Op: top.OpToken}).Token
 	c.askTop(2, top.Request{Op: top.OpReport, Token: token})
@@ -130,6 +133,8 @@ func TestTopFindsAndStopsClientsOfOtherServers(t *testing.T) {
 	if o := c.askTop(0, owner, 2).Owner; o.Address != "10.0.0.7" || o.Connected || o.Problem == "" {
 		t.Errorf("%+v", o)
 	}
+	addresses.TimeoutMs = 300
+	require.Equal(t, "10.0.0.7", c.askTop(0, addresses, 2).Addresses[alice])
 	unfreeze()
 
 	c.stop(2)
@@ -146,7 +151,7 @@ func TestTopAnswersOnlyOperatorsAndMembers(t *testing.T) {
 	c := newCluster(t, 1, func(o *Options) { o.Auth.SuperDigest = "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=" }) // admin
 	c.awaitServing()
 	n := c.nodes[0]
-	for _, op := range []top.Op{top.OpCheck, top.OpReport, top.OpOwner, top.OpEnd, top.OpSlow, top.OpRelease, top.OpToken} {
+	for _, op := range []top.Op{top.OpCheck, top.OpReport, top.OpOwner, top.OpAddresses, top.OpEnd, top.OpSlow, top.OpRelease, top.OpToken} {
 		for _, login := range []*top.Login{nil, {Scheme: "digest", Credentials: "super:wrong"}, {Scheme: "super"}, {Scheme: "operator"}, {Scheme: "digest", Credentials: "super:admin"}} {
 			nc, _ := n.dialerFrom("10.0.0.9")(t.Context(), "", "")
 			_, err := top.Ask(t.Context(), nc, top.Request{Op: op, Login: login, Target: "10.0.0.1", Rate: 1, ForMs: 1})

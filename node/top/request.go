@@ -32,8 +32,9 @@ const (
 	OpToken   Op = "token"   // creates a token with which a browser sees reports and owners for TokenTime
 	OpTrace   Op = "trace"   // returns the messages between the servers; if Request.Trace is nil, it acts like OpCheck
 
-	OpSettings Op = "settings" // compares the settings of all members
-	OpCommand  Op = "command"  // carries out the Target, which is an operator's command such as "elect", at this server alone
+	OpAddresses Op = "addresses" // returns the addresses of the clients of Sessions
+	OpSettings  Op = "settings"  // compares the settings of all members
+	OpCommand   Op = "command"   // carries out the Target, which is an operator's command such as "elect", at this server alone
 
 	OpSlowed Op = "slowed" // lists the throttled clients; only servers send it
 )
@@ -47,6 +48,8 @@ type Request struct {
 	Query  Query   `json:"query,omitzero"`
 	Rate   float64 `json:"rate,omitempty"`
 	ForMs  int64   `json:"for_ms,omitempty"`
+	// Sessions is for OpAddresses, and has at most SessionsMax entries.
+	Sessions []uint64 `json:"sessions,omitempty"`
 	// TimeoutMs is how long each server may take, not counting the round trip; 0 means DefaultTimeout.
 	TimeoutMs int64 `json:"timeout_ms,omitempty"`
 	// Token is set when the web page asks on behalf of a browser. The web page itself has an operator's rights, so the
@@ -82,6 +85,7 @@ const (
 	rateMin      = 0.01
 	slowTimeMax  = 7 * 24 * time.Hour
 	PathBytesMax = 200 // the longest path of a subtree in a report
+	SessionsMax  = 100 // so many fit into the line of a request, beside a login
 
 	// EndTimeouts is the factor by which OpEnd may exceed a request's timeout: the server that was asked may spend that
 	// many timeouts on ending sessions.
@@ -107,6 +111,11 @@ func (r *Request) Check() error {
 	}
 	switch r.Op {
 	case OpCheck, OpQuotas, OpToken, OpTrace, OpSettings, OpCommand, OpSlowed:
+		return nil
+	case OpAddresses:
+		if len(r.Sessions) > SessionsMax {
+			return fmt.Errorf("the request names %d sessions; the limit is %d", len(r.Sessions), SessionsMax)
+		}
 		return nil
 	case OpReport:
 		return r.Query.WithDefaults().check()
@@ -166,6 +175,8 @@ type Answer struct {
 	OwnQuotas []string `json:"own_quotas,omitempty"` // one server's part of OpQuotas; an operator gets it in Servers
 
 	Trace []tracing.Batch `json:"trace,omitempty"` // the result of OpTrace, with a batch for each member
+
+	Addresses map[uint64]string `json:"addresses,omitempty"` // the result of OpAddresses, by session
 
 	Reply    string            `json:"reply,omitempty"`    // the result of OpCommand
 	Settings []inforce.Row     `json:"settings,omitempty"` // the result of OpSettings

@@ -134,6 +134,7 @@ type details struct {
 	Address string `json:"address,omitempty"` // only for operators
 
 	znode string
+	owner uint64
 }
 
 // namesAtOnce is how many participants' names are read concurrently.
@@ -157,6 +158,7 @@ func readParticipants(ctx context.Context, c *client.Client, dir string) ([]part
 			Session: fmt.Sprintf("0x%x", uint64(stat.EphemeralOwner)),
 			Joined:  time.UnixMilli(stat.Ctime).Format(wording.WholeTime),
 			znode:   znodes[i],
+			owner:   uint64(stat.EphemeralOwner),
 		}}
 		return err
 	})
@@ -170,7 +172,7 @@ func readParticipants(ctx context.Context, c *client.Client, dir string) ([]part
 }
 
 // locksAtOnce is how many locks are read concurrently.
-const locksAtOnce = 16
+const locksAtOnce = 64
 
 // readAllLocks returns the participants of every lock in a subtree, and notes the znodes that it may not read. A path
 // is a lock if it has an ephemeral child with a name that a known library uses, because the members of a service are
@@ -215,28 +217,29 @@ func readAllLocks(ctx context.Context, c *client.Client, root string, denied *wo
 	return all, nil
 }
 
-// ownersAtOnce is how many sessions are looked up concurrently. Each takes a connection.
-const ownersAtOnce = 8
+// lookupsAtOnce is how many requests for addresses run concurrently. Each takes a connection.
+const lookupsAtOnce = 8
 
 // addAddresses adds the address of each participant's client, if the user is an operator.
 func addAddresses(ctx context.Context, servers *cluster.Cluster, c *client.Client, participants []participant) {
 	// A server without extensions is a ZooKeeper. Do not ask it, because it would log an error.
-	if extensions, err := c.Extensions(ctx); err != nil || extensions == 0 || len(participants) == 0 {
+	if extensions, err := c.Extensions(ctx); err != nil || extensions == 0 {
 		return
 	}
-	if _, err := servers.Top(ctx, top.Request{Op: top.OpCheck, Quiet: true}); err != nil {
-		return
+	bySession := map[uint64][]*participant{}
+	for i, p := range participants {
+		bySession[p.owner] = append(bySession[p.owner], &participants[i])
 	}
-	bySession := map[string][]*participant{}
-	for i := range participants {
-		bySession[participants[i].Session] = append(bySession[participants[i].Session], &participants[i])
-	}
-	sessions := slices.Collect(maps.Keys(bySession))
-	_ = parallel.UntilError(len(sessions), ownersAtOnce, func(i int) error {
-		// A session may have just ended. 'zabkeeper top owner' would show the reason for a failure.
-		if a, err := servers.Top(ctx, top.Request{Op: top.OpOwner, Target: sessions[i], Quiet: true}); err == nil && a.Owner != nil {
-			for _, p := range bySession[sessions[i]] {
-				p.Address = a.Owner.Address
+	batches := slices.Collect(slices.Chunk(slices.Collect(maps.Keys(bySession)), top.SessionsMax))
+	// The list is of use without addresses. 'zabkeeper top owner' would show the reason for a failure.
+	_ = parallel.UntilError(len(batches), lookupsAtOnce, func(i int) error {
+		a, err := servers.Top(ctx, top.Request{Op: top.OpAddresses, Sessions: batches[i], Quiet: true})
+		if err != nil {
+			return err
+		}
+		for _, session := range batches[i] {
+			for _, p := range bySession[session] {
+				p.Address = a.Addresses[session]
 			}
 		}
 		return nil

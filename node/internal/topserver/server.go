@@ -109,6 +109,8 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*to
 		return s.report(ctx, &q, others)
 	case top.OpOwner:
 		return s.owner(ctx, &q, others)
+	case top.OpAddresses:
+		return s.addresses(ctx, &q, others), nil
 	case top.OpEnd:
 		return s.end(ctx, &q, others)
 	case top.OpTrace:
@@ -190,6 +192,8 @@ func (s *Server) doOwnPart(ctx context.Context, q *peerRequest) *top.Answer {
 	case top.OpOwner:
 		id, _ := top.ParseSession(q.Target) // on an error, id is 0, which matches no session
 		return &top.Answer{Owner: s.describe(id)}
+	case top.OpAddresses:
+		return s.connectedAddresses(q)
 	case top.OpQuotas:
 		paths := s.Clients.RefusingQuotas()
 		return &top.Answer{OwnQuotas: paths[:min(len(paths), quotasMax)]}

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Container is the configuration that the environment of a ZooKeeper container describes.
@@ -68,7 +69,7 @@ func FromEnvironment(environment []string, bitnami bool, read func(string) ([]by
 func readEnvironment(environment []string, read func(string) ([]byte, error)) (*containerEnvironment, error) {
 	e := &containerEnvironment{values: map[string]string{}, recognized: map[string]bool{}}
 	for _, line := range environment {
-		if name, value, _ := strings.Cut(line, "="); !serviceVariable.MatchString(line) {
+		if name, value, _ := strings.Cut(line, "="); !serviceVariable().MatchString(line) {
 			e.values[name] = value
 		}
 	}
@@ -132,7 +133,9 @@ func (e *containerEnvironment) translate(img *image) (c *Container, err error) {
 }
 
 // serviceVariable matches variables that Kubernetes sets for services, such as one with the name zookeeper-client.
-var serviceVariable = regexp.MustCompile(`^\w+(_SERVICE_HOST|_SERVICE_PORT\w*|_PORT_\d+_\w+)=|^\w+=(tcp|udp|sctp)://`)
+var serviceVariable = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^\w+(_SERVICE_HOST|_SERVICE_PORT\w*|_PORT_\d+_\w+)=|^\w+=(tcp|udp|sctp)://`)
+})
 
 // jvmOnlyVariables have no effect here and cause no warning. They are about the JVM's logs, users, memory and directories.
 var jvmOnlyVariables = []string{"ZOO_LOG_DIR", "ZOO_LOG4J_PROP", "ZOO_USER", "ZOO_HEAP_SIZE", "ZOO_HC_TIMEOUT",

@@ -67,12 +67,14 @@ func (e *containerEnvironment) official() *Container {
 const adminDefault = "ZABKEEPER_ADMIN_BY_DEFAULT"
 
 // adminSwitch matches the variables, settings and Java properties that turn the admin server on or off.
-var adminSwitch = regexp.MustCompile(`(?i)(admin[._]enable_?server|ZOO_ADMINSERVER_ENABLED|ZOO_ENABLE_ADMIN_SERVER)=.`)
+var adminSwitch = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)(admin[._]enable_?server|ZOO_ADMINSERVER_ENABLED|ZOO_ENABLE_ADMIN_SERVER)=.`)
+})
 
 // adminByDefault reports whether the image turns the admin server on, because the operator has not decided.
 func (e *containerEnvironment) adminByDefault() bool {
 	for name, value := range e.values {
-		if adminSwitch.MatchString(name + "=" + value) {
+		if adminSwitch().MatchString(name + "=" + value) {
 			return false
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // This file knows which settings turn on logins or TLS, and which of them a container has.
@@ -93,7 +94,9 @@ func protectionOf(p property) protection {
 }
 
 // aboutProtection matches the names of variables and settings that concern logins or TLS.
-var aboutProtection = regexp.MustCompile(`(?i)auth|sasl|ssl|tls|secure|fips|acl|user|password|unification`)
+var aboutProtection = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)auth|sasl|ssl|tls|secure|fips|acl|user|password|unification`)
+})
 
 // settingsInForce has the values that the server will get, by their keys in zoo.cfg.
 type settingsInForce map[string]string

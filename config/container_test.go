@@ -315,7 +315,7 @@ func TestLoginStaysRequiredWithALeftover(t *testing.T) {
 		first, err := ChooseContainer(variables, volumes(mounts...))
 		require.NoError(t, err)
 		second, err := ChooseContainer(append(variables, test.added), afterStart(first, mounts...))
-		if err != nil || second.Data != first.Data || !securityVariable.MatchString(second.Text) {
+		if err != nil || second.Data != first.Data || !securityVariable().MatchString(second.Text) {
 			t.Errorf("%+v: got %+v, %v", test, second, err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // This file lists the variables that have no effect.
@@ -108,20 +109,22 @@ func (ch *containerChoice) mayProtect(file string, given []string) bool {
 	}
 	return slices.ContainsFunc(strings.Fields(string(text)), func(option string) bool {
 		key, _, _ := strings.Cut(option, "=")
-		return isSetting(key) && aboutProtection.MatchString(key) && !slices.Contains(given, option)
+		return isSetting(key) && aboutProtection().MatchString(key) && !slices.Contains(given, option)
 	})
 }
 
 // securityVariable matches the variables, with their values, that ask for logins or encryption.
-var securityVariable = regexp.MustCompile(`^(ZOO_(ENABLE_(QUORUM_)?AUTH|TLS_\w+_ENABLE)|ZOOKEEPER_SSL_QUORUM)=(?i:yes|true|1)$|` +
-	`^ZOOKEEPER_SECURE_CLIENT_PORT=|(?i:server_?require_?sasl=true)|` +
-	`(?i:(require_?client_?sasl_?auth|enforce[._]auth[._]enabled|sslQuorum)=true|secureClientPort=)`)
+var securityVariable = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(ZOO_(ENABLE_(QUORUM_)?AUTH|TLS_\w+_ENABLE)|ZOOKEEPER_SSL_QUORUM)=(?i:yes|true|1)$|` +
+		`^ZOOKEEPER_SECURE_CLIENT_PORT=|(?i:server_?require_?sasl=true)|` +
+		`(?i:(require_?client_?sasl_?auth|enforce[._]auth[._]enabled|sslQuorum)=true|secureClientPort=)`)
+})
 
 // variablesOfOtherImages reports the variables that only another image obeys.
 func (ch *containerChoice) variablesOfOtherImages(l *layout, inForce settingsInForce) (list unusedList) {
 	for _, name := range ch.ignoredBy(l) {
 		var lost []property
-		if securityVariable.MatchString(name + "=" + ch.values[name]) {
+		if securityVariable().MatchString(name + "=" + ch.values[name]) {
 			lost = inForce.lacking(ch.linesOf(name))
 		}
 		if len(lost) == 0 {
@@ -187,7 +190,7 @@ func (l *layout) overrules(p property, inForce settingsInForce) bool {
 func (ch *containerChoice) unknownProtections(l *layout) (list unusedList) {
 	for _, name := range slices.Sorted(maps.Keys(ch.values)) {
 		value := ch.values[name]
-		isConfluents := strings.HasPrefix(name, confluentPrefix) && aboutProtection.MatchString(name)
+		isConfluents := strings.HasPrefix(name, confluentPrefix) && aboutProtection().MatchString(name)
 		isBitnamis := strings.HasPrefix(name, "ALLOW_EMPTY_PASSWORD") && !meansYes(value) && !ch.enablesAuth(l)
 		if value != "" && !l.used[name] && (isConfluents || isBitnamis) {
 			list.add(unusedSetting, "$"+name, "unknown variable: it has no effect", "correct or remove it")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // This file obeys the options of Java itself that restrict a server.
@@ -126,8 +127,10 @@ func isPartOfSuite(algorithm, suite string) bool {
 
 // acceptedAlgorithm matches Java's names for the versions, keys, groups and signatures that this server always accepts.
 // Java's own lists have only others.
-var acceptedAlgorithm = regexp.MustCompile(`(?i)^(TLSv1\.3|RSA|RSASSA-PSS|EC|ECDSA|EdDSA|Ed25519|XDH|x25519\w*|secp(256|384|521)r1\w*|` +
-	`SHA-?(256|384|512)(with(RSA|ECDSA))?|(rsa_pkcs1|rsa_pss_rsae|ecdsa_secp\w+)_sha(256|384|512))$`)
+var acceptedAlgorithm = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)^(TLSv1\.3|RSA|RSASSA-PSS|EC|ECDSA|EdDSA|Ed25519|XDH|x25519\w*|secp(256|384|521)r1\w*|` +
+		`SHA-?(256|384|512)(with(RSA|ECDSA))?|(rsa_pkcs1|rsa_pss_rsae|ecdsa_secp\w+)_sha(256|384|512))$`)
+})
 
 // keyBitsMin has the shortest keys that this server accepts.
 var keyBitsMin = map[string]int{"RSA": 1024, "EC": 224}
@@ -135,7 +138,7 @@ var keyBitsMin = map[string]int{"RSA": 1024, "EC": 224}
 // checkAlgorithm reports a disabled algorithm that this server accepts. An item may have a condition, as in "RSA keySize < 2048".
 func (z *zooCfg) checkAlgorithm(item property) {
 	words := strings.Fields(item.value)
-	if len(words) == 0 || !acceptedAlgorithm.MatchString(words[0]) {
+	if len(words) == 0 || !acceptedAlgorithm().MatchString(words[0]) {
 		return
 	}
 	if len(words) == 4 && words[1] == "keySize" && words[2] == "<" {

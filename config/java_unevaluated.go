@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // scriptKind says in which kind of unevaluated script an option was found.
@@ -161,7 +162,7 @@ func zkEnvSettings(file, conf string, read func(string) ([]byte, error)) ([]prop
 		return nil, err
 	}
 	options := apparentOptions(file, text)
-	for _, line := range includeLine.FindAllSubmatch(text, -1) {
+	for _, line := range includeLine().FindAllSubmatch(text, -1) {
 		name := expandScriptPaths(string(line[1]), conf, filepath.Dir(file))
 		if filepath.IsAbs(name) && !slices.Contains(shellFiles, filepath.Base(name)) {
 			// Ignore errors, because the script may source the file only if it exists.
@@ -174,7 +175,9 @@ func zkEnvSettings(file, conf string, read func(string) ([]byte, error)) ([]prop
 }
 
 // includeLine matches a command that sources a file, and its name.
-var includeLine = regexp.MustCompile(`(?m)^(?:[^#\n]*[\s;])?(?:\.|source)[ \t]+([^\s;]+)`)
+var includeLine = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^(?:[^#\n]*[\s;])?(?:\.|source)[ \t]+([^\s;]+)`)
+})
 
 // apparentOptions returns the words of a script that look like -Da=b and may be meant for a server, without evaluating it.
 func apparentOptions(file string, text []byte) (all []property) {

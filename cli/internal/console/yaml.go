@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -14,7 +15,9 @@ import (
 // would take some for booleans, base-60 numbers or special keys. Others have blanks or control characters that a block
 // scalar would lose. The pattern also matches Unicode's bidirectional marks, because only a quoted string can escape
 // them.
-var needsQuotes = regexp.MustCompile(`^((?i:y|yes|n|no|on|off)|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?|=|<<)$|^\s|[\x00-\t\v-\x1f\x7f-\x9f\x{61c}\x{200e}\x{200f}\x{2028}-\x{202e}\x{2066}-\x{2069}]`)
+var needsQuotes = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^((?i:y|yes|n|no|on|off)|[-+]?\d[\d_]*(:[0-5]?\d)+(\.[\d_]*)?|=|<<)$|^\s|[\x00-\t\v-\x1f\x7f-\x9f\x{61c}\x{200e}\x{200f}\x{2028}-\x{202e}\x{2066}-\x{2069}]`)
+})
 
 // toYAML converts one JSON value to a YAML document with the keys in the same order. It does not read the JSON with the
 // YAML parser, because that parser refuses or changes characters that JSON allows.
@@ -131,7 +134,7 @@ func yamlNode(tokens *json.Decoder) (*yaml.Node, error) {
 		_, err = tokens.Token() // the closing bracket
 	case string:
 		n.Tag, n.Value = "!!str", value
-		if needsQuotes.MatchString(value) {
+		if needsQuotes().MatchString(value) {
 			n.Style = yaml.DoubleQuotedStyle
 		}
 	case nil:

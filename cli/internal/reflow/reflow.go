@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Width is the usual width of a terminal.
@@ -27,7 +28,9 @@ var (
 	firstColumn = regexp.MustCompile(`^ +\S.*?  +`)
 	// word matches text up to the next space that is outside single quotes. An apostrophe within a word does not open a
 	// quote.
-	word = regexp.MustCompile(`'[^']{1,40}'\S*|\S+`)
+	word = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`'[^']{1,40}'\S*|\S+`)
+	})
 )
 
 // Help rewraps a help text so that its lines fit into Width.
@@ -78,7 +81,7 @@ func fit(block []string) []string {
 
 // fill wraps text with single spaces between its words. See Style for the other arguments.
 func fill(text, first, rest, end string) []string {
-	words := word.FindAllString(text, -1)
+	words := word().FindAllString(text, -1)
 	for i := 1; i < len(words); i++ {
 		words[i] = " " + words[i]
 	}

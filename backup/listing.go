@@ -34,8 +34,7 @@ type Kept struct {
 	Made    time.Time // the time in its name
 	Zxid    zxid.Zxid // the last transaction in its snapshot
 	Bytes   int64     // the size of its files
-	// Current is the latest time up to which the backup is known to have every write. It is zero for backups of
-	// versions before 0.4.0.
+	// Current is the latest time up to which the backup is known to have every write. It is zero for a backup without a proof file.
 	Current time.Time
 
 	name        string
@@ -164,8 +163,8 @@ func (k *Kept) noteFile(file string) {
 // headerBytesMax is enough for the header of a snapshot after 10,000 elections.
 const headerBytesMax = 128 << 10
 
-// clusterOfSnapshot reads the cluster's id from a backup's snapshot. It is for the backups of versions before 0.4.0,
-// which have no proof file with that id. It returns "" if the snapshot is unreadable.
+// clusterOfSnapshot reads the cluster's id from a backup's snapshot. It is for backups that have no proof file with that id. It returns
+// "" if the snapshot is unreadable.
 func (f *Folder) clusterOfSnapshot(ctx context.Context, backup Kept) (string, error) {
 	var fsys vfs.FS = vfs.OS{}
 	dir := filepath.Join(f.dir, backup.name, snapshotDir)

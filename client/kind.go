@@ -10,8 +10,7 @@ import (
 )
 
 // Kind returns how a znode was created, which its Stat does not show: ModePersistent, ModeEphemeral, ModeContainer, or
-// ModeTTL with its time to live. The client must be allowed to read the znode and its parent. ZooKeeper, and zabkeeper up
-// to 0.4.0, return ErrUnsupported.
+// ModeTTL with its time to live. The client must be allowed to read the znode and its parent. ZooKeeper returns ErrUnsupported.
 func (c *Client) Kind(ctx context.Context, znode string) (mode CreateMode, ttl time.Duration, err error) {
 	const op = "kind"
 	full, err := c.full(op, znode)

@@ -9,7 +9,7 @@ import (
 )
 
 // debianDirectory has the settings of Debian's package, whose service also reads debianDefaults. Other packages and systemd units
-// use both names, too. Versions up to 0.4.0 did not read debianDefaults.
+// use both names, too.
 const (
 	debianDirectory = "/etc/zookeeper/conf"
 	debianDefaults  = "/etc/default/zookeeper"

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Versions 0.1.0 and 0.2.0 took the values in a zoo.cfg at face value, and 0.3.0 parsed them exactly as ZooKeeper does.
+// A value in a zoo.cfg can be taken at face value, or parsed exactly as ZooKeeper does.
 // The code here makes sure that a zoo.cfg written for either interpretation still works
 // (design note "The safer reading of a setting wins").
 

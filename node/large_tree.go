@@ -2,10 +2,9 @@ package node
 
 import "github.com/zabkeeper/zabkeeper/internal/system/resources"
 
-// raiseLimitForLargeTree raises the default memory limit of the tree if the stored tree already exceeds it. An earlier
-// version may have allowed such a tree: versions up to 0.3.0 had no limit, and 0.4.0 had a higher one for small
-// servers. An upgrade must not stop the writes of a cluster that works
-// (design note "An upgrade keeps the default limits").
+// raiseLimitForLargeTree raises the default memory limit of the tree if the stored tree already exceeds it. Such a tree may have grown
+// under a higher default, or without a limit. An upgrade must not stop the writes of a cluster that works (design note "An upgrade
+// keeps the default limits").
 func (n *Node) raiseLimitForLargeTree() {
 	bytes := n.state.Current().Tree.Bytes()
 	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, sharedMemory(resources.Memory()))

@@ -9,8 +9,8 @@ import (
 // A log line names at most lockedPerLine znodes, and at most lockedLinesMax lines are written.
 const lockedPerLine, lockedLinesMax = 100, 100
 
-// logLockedNodes logs the znodes whose ACL allows nothing. Versions up to 0.3.0 lost the ACL of some znodes that were
-// created while ZooKeeper wrote its last snapshot.
+// logLockedNodes logs the znodes whose ACL allows nothing. Data from a takeover may lack the ACL of znodes that were created while
+// ZooKeeper wrote its last snapshot.
 func logLockedNodes(t *tree.Tree, log zerolog.Logger) {
 	var paths []string
 	count := 0

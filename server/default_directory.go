@@ -102,8 +102,8 @@ func (p *Plan) keepDataDirectory() {
 	}
 }
 
-// keepMisplacedData keeps the server in the data directory that a version up to 0.11.0 has used. On Windows, those
-// versions appended a path such as /tmp/zookeeper to the working directory. Call it before makeAbsolute.
+// keepMisplacedData keeps the server in its data directory if, on Windows, a path such as /tmp/zookeeper has been appended to the
+// working directory. Call it before makeAbsolute.
 func (p *Plan) keepMisplacedData() {
 	c := p.Config
 	if ospath.IsRelative(c.Data) || filepath.IsAbs(c.Data) {

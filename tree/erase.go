@@ -59,7 +59,7 @@ func appendErased(dst []byte, op wire.OpCode, record []byte) []byte {
 	dst = append(dst, beforeACL...)
 	dst = wire.AppendInt(dst, int32(list.Len()))
 	for e := range list.All {
-		// A null or empty ID is left as it is, so that a sidecar before 0.14.0 still recognizes the write's receipt.
+		// A null or empty ID has no secret, so it is left as it is.
 		if string(e.Scheme) == schemeAuth && len(e.ID) > 0 {
 			e.ID = []byte{}
 		}

@@ -17,8 +17,7 @@ const (
 	RefusedGrowth                 // the tree has reached the leader's limit
 	RefusedWrap                   // it would make a version -1
 
-	// Servers up to 0.4.0 do not know the following, and reply with a marshalling error. The reserve is memory that a
-	// full tree keeps for locks, elections and registrations.
+	// In the following, the reserve is memory that a full tree keeps for locks, elections and registrations.
 
 	RefusedReserve   // the session may use the reserve, but other sessions have used it up
 	RefusedShare     // the session has used up its share of the reserve with its ephemerals and containers

@@ -20,7 +20,7 @@ const PageStats int32 = 1
 
 // PageKinds is a flag that is used together with PageStats. It asks the server to put each child's kind into the field
 // EphemeralOwner of the child's Stat. That field is then 0 for a persistent znode, the time to live in milliseconds for
-// a TTL znode, or one of the PageKind constants. Servers up to 0.4.0 reply with ErrBadArguments.
+// a TTL znode, or one of the PageKind constants.
 const PageKinds int32 = 2
 
 // The kinds of PageKinds.

@@ -15,7 +15,7 @@ type StopVerdict struct {
 	Why     string `json:"why"`
 	Doubt   string `json:"doubt,omitempty"` // why this voter does not count, such as "is catching up"
 	// Pending is set in the leader's own verdict while the other voters are still testing the connections that the next
-	// election would need. Servers send it since 0.13.0.
+	// election would need.
 	Pending bool `json:"pending,omitempty"`
 }
 

@@ -75,7 +75,7 @@ type MirrorResponse struct {
 	Nodes int64 // the number of znodes in the tree
 	More  bool  // MirrorClear: nodes or sessions remain
 	// LeaseMs, in the reply to MirrorBegin, is the longest timeout of a session that has ephemeral znodes. It is -1
-	// from servers before 0.4.0, which do not send it.
+	// if the server does not send it.
 	LeaseMs int32
 }
 

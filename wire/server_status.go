@@ -27,17 +27,17 @@ type ServerStatus struct {
 	WritesWait bool        `json:"writes_wait,omitempty"` // it leads, but has committed nothing for a while
 	LagMs      int64       `json:"lag_ms,omitempty"`      // how long a follower takes to apply what is committed
 	Clients    ClientRules `json:"clients,omitzero"`
-	Margin     *Margin     `json:"margin,omitempty"` // only on a leader that serves, since 0.4.0
+	Margin     *Margin     `json:"margin,omitempty"` // only on a leader that serves
 
-	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // since 0.5.0; 0 means no limit
+	TreeBytesMax int64 `json:"tree_bytes_max,omitempty"` // 0 means no limit
 	KeepsResults bool  `json:"keeps_results,omitempty"`  // it can continue the connections of other servers
 
 	// Elsewhere lists the members according to the server's node table. It is set only if that table has none of the
-	// addresses in Members, and only since 0.8.0. That happens if a server runs on a copy of another server's disk: the
+	// addresses in Members. That happens if a server runs on a copy of another server's disk: the
 	// addresses in Members then lead to the original cluster.
 	Elsewhere []string `json:"elsewhere,omitempty"`
 
-	// Weights and Groups give the members' weights and groups by server number, since 0.8.0. Weights lists only weights
+	// Weights and Groups give the members' weights and groups by server number. Weights lists only weights
 	// above 1.
 	Weights map[uint32]uint16 `json:"weights,omitempty"`
 	Groups  map[uint32]uint16 `json:"groups,omitempty"`
@@ -49,12 +49,12 @@ type ServerStatus struct {
 	HasZero bool `json:"has_zero,omitempty"`
 }
 
-// ClientRules are what a server demands of its clients. Servers before 0.4.0 do not report them.
+// ClientRules are what a server demands of its clients.
 type ClientRules struct {
 	TLS         bool     `json:"tls,omitempty"`
 	Certificate bool     `json:"certificate,omitempty"`
 	Logins      []string `json:"logins,omitempty"` // a client must log in with one of these schemes; empty if it need not
-	Access      string   `json:"access,omitempty"` // the fingerprint of its access rules, since 0.6.0; "" for none
+	Access      string   `json:"access,omitempty"` // the fingerprint of its access rules; "" for none
 }
 
 // FollowerStatus is what a leader knows about a follower.

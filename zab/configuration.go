@@ -82,7 +82,7 @@ const configurationFormat = 1
 
 // AppendConfiguration encodes c: format u8, cluster id, member count u16, then per member id u32, voter u8,
 // weight u16, group u16, incarnation, address length u16, address; then, if a client asked for it or a table is
-// known, origin u32 and request u64; then table u64 if it is known. Version 0.2.0 ignores the table.
+// known, origin u32 and request u64; then table u64 if it is known.
 func AppendConfiguration(dst []byte, c *Configuration) []byte {
 	dst = append(dst, configurationFormat)
 	dst = append(dst, c.Cluster[:]...)

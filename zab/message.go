@@ -52,13 +52,13 @@ type Message struct {
 	Epoch    zxid.Epoch // the epoch that the sender is in; 0 for none
 	Zxid     zxid.Zxid  // a position in the log; the list of kinds says which
 	Prev     zxid.Zxid  // the record before the first one in Runs, at which the receiver's log must end
-	Chain    uint64     // the sender's chain hash at Prev, if there are no Runs; 0 from releases before 0.6.0
+	Chain    uint64     // the sender's chain hash at Prev, if there are no Runs; 0 if it is unknown
 	Commit   zxid.Zxid  // the sender's commit point
 	Base     zxid.Zxid  // the sender's log holds the records after this one
 	Accepted zxid.Epoch // the highest epoch that the sender has promised
 	Vote     bool       // the sender has promised Epoch to the receiver, and not to another server
 	Blank    bool       // the sender has no history, and belongs to no cluster
-	// Format is the newest data format that the sender reads; 0 from releases before 0.9.0.
+	// Format is the newest data format that the sender reads; 0 if it does not say.
 	Format uint8
 	// Seq numbers an offer, a ping or a round of reads, and the reply repeats it. In HandOver it is the successor.
 	Seq        uint64

@@ -25,9 +25,9 @@ func isPlainID(name string) bool {
 	return len(name) == idLength && strings.Trim(name, "0123456789abcdef") == ""
 }
 
-// plainLeases returns the leases among the children of path that are not entries of the lock's queue. kazoo and
-// versions up to 0.5.0 create such leases, whose names are only an ID. The members of a double barrier have such names
-// too, so the result is empty unless the data of path is a number of leases.
+// plainLeases returns the leases among the children of path that are not entries of the lock's queue. kazoo creates such leases, whose
+// names are only an ID. The members of a double barrier have such names too, so the result is empty unless the data of path is a number
+// of leases.
 func plainLeases(ctx context.Context, c *client.Client, path string, names []string) ([]member, error) {
 	if !slices.ContainsFunc(names, isPlainID) {
 		return nil, nil

@@ -73,7 +73,7 @@ func (n *input) matches(stored []byte) bool {
 		return bytes.Equal(stored, data)
 	}
 	// Empty data and no data count as equal for the top znode, because that is often the root, or was created only to
-	// receive the import. Exports of versions up to 0.4.0 have empty data in place of none.
+	// receive the import. An export without FirstLine may have empty data in place of none.
 	return sameData(stored, data) || n.Path == "/" || stored == nil && !n.announced
 }
 

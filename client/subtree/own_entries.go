@@ -43,7 +43,7 @@ func (o *ownEntries) has(ctx context.Context, zk *client.Client, parent string, 
 	switch {
 	case entry.Perms != defaultacl.TemporaryPerms, entry.ID.Scheme == "ip":
 		return false, nil
-	case entry.ID.Scheme == "world": // version 0.12.0 added it for a client without a login
+	case entry.ID.Scheme == "world": // stored ACLs may have it for a client without a login
 		return true, nil
 	}
 	o.mu.Lock()

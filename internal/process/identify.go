@@ -60,7 +60,7 @@ func Identify(pid int) Kind {
 	return Server
 }
 
-// namesZabkeeper reports whether a path is that of some release, such as zabkeeper-0.13.0, or has this program's own name.
+// namesZabkeeper reports whether a path is that of some release, such as zabkeeper-VERSION, or has this program's own name.
 func namesZabkeeper(path string) bool {
 	name := filepath.Base(path)
 	return strings.Contains(name, "zabkeeper") || name == filepath.Base(os.Args[0])

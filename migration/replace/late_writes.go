@@ -27,7 +27,7 @@ import (
 const watchEvery = 250 * time.Millisecond
 
 // recordedEnd returns where ZooKeeper's log ended at the takeover. The result ok is false for the
-// member of an ensemble, and after a takeover by a version before 0.17.0.
+// member of an ensemble, and if the takeover has recorded no end.
 func (p Place) recordedEnd() (end zkfiles.End, ok bool) {
 	text, _ := os.ReadFile(filepath.Join(p.Data, replacedFile)) // most servers have replaced nothing
 	_, record, _ := bytes.Cut(text, []byte("\n"))

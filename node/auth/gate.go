@@ -42,7 +42,7 @@ var (
 	ErrRouted        = &RefusalError{"clients of a proxy or load balancer may not do that; connect to a server directly", "operators"}
 	ErrAddress       = &RefusalError{"the client's address is not in operators", "operators"}
 	ErrOtherUser     = &RefusalError{"on the server's machine, only root and the server's own user may do that", "operators"}
-	ErrForwarder     = &RefusalError{"the connection may come through a tunnel; connect directly, with zabkeeper 0.4.0 or later", "operator_proof"}
+	ErrForwarder     = &RefusalError{"the connection may come through a tunnel; connect directly", "operator_proof"}
 	ErrBackupUser    = &RefusalError{"a login for backups may change nothing", "backup_users"}
 	ErrNotOwner      = &RefusalError{"only the super user and operators may do that, or a login that the root znode's ACL names " +
 		"and that no other ACL keeps out", "super_digest"}

@@ -27,10 +27,10 @@
 // connection is closed with a warning; no frame is skipped.
 //
 //	hello        [magic, version, cluster, server, incarnation, boot, table hash, table text, port, refusal, row, proof, progress,
-//	              votes as of, realms, flags, release (since 0.17.0), protections (since 0.18.0), refusal's code]
+//	              votes as of, realms, flags, release, protections, refusal's code]
 //	election     [type, server number, epoch, counter, round, role, leader, leader's epoch, flags, [servers heard from...]]
-//	heartbeat    the same, and since 0.4.0: sent, echo, priority; since 0.7.0: sync time
-//	question     [32, number, bytes] on server_port, since 0.4.0; the reply is [33, number, bytes]
+//	heartbeat    the same, and sent, echo, priority, sync time, tree limit
+//	question     [32, number, bytes] on server_port; the reply is [33, number, bytes]
 //	keep open    [34, 0, no bytes] on server_port, from an observer; the receiver skips it
 //	replication  [type, bytes or nil, epoch, counter, originator, leader's epoch, ...]
 //
@@ -38,18 +38,18 @@
 // the payload of the layer above. Epoch and counter are the message's zxid, and the originator is
 // the sender. The further elements depend on the type:
 //
-//	follower_info         accepted, blank, table, config zxid, format (since 0.9.0)
+//	follower_info         accepted, blank, table, config zxid, format
 //	ack_epoch             vote, base, config zxid, [epoch, last, ...], seq
 //	nack_epoch            accepted
 //	history_pull          base, [epoch, last, ...]
-//	transaction_proposal  prev, commit (epoch and counter are the first record's); without records also chain, since 0.6.0
+//	transaction_proposal  prev, commit (epoch and counter are the first record's); without records also chain
 //	ping                  seq, time, commit
 //	pong                  seq, time
 //	read_index(_ok)       seq
 //	pass_through          seq (epoch is the leader's, counter 0)
 //	snapshot begin 48     size          chunk 49  offset
 //	snapshot end 50       crc32c        acknowledge 51  bytes written, finished
-//	snapshot offer 52     bytes kept    resume 53  size (both since 0.4.0)
+//	snapshot offer 52     bytes kept    resume 53  size
 //
 // Additional elements at the end are ignored. Messages of unknown types are dropped.
 //

@@ -17,13 +17,13 @@ func flagsOf(m *election.Message) [5]*bool {
 // leader, leader's epoch, flags, heard].
 const electionElements = 10
 
-// heartbeatExtras are [sent, echo, priority]. Heartbeats have them since 0.4.0, and earlier releases skip them.
+// heartbeatExtras are [sent, echo, priority]. Only heartbeats have them.
 const heartbeatExtras = 3
 
-// syncElements is [sync time], which follows the extras since 0.7.0.
+// syncElements is [sync time], which follows the extras.
 const syncElements = 1
 
-// treeLimitElements is [tree limit], which follows the sync time since 0.15.0.
+// treeLimitElements is [tree limit], which follows the sync time.
 const treeLimitElements = 1
 
 // heardMax limits the length of election.Message.Heard, which lists the servers from which the sender receives

@@ -19,8 +19,7 @@ import (
 // the leader. The probing connection ends before the hello. So it replaces no link, and the probed server does not log
 // a successful probe, whichever release it runs (design note "The next election is tried in advance").
 const (
-	// These texts are the question that asks for a probe, and the beginning of its reply. Releases before 0.13.0 send a
-	// different reply.
+	// These texts are the question that asks for a probe, and the beginning of its reply.
 	probeQuestion = "try leader_port %d"
 	probeReply    = "tried: "
 

@@ -11,8 +11,7 @@ import (
 
 // If a link breaks during a snapshot, the receiver keeps what it has written. Its first message on the next link to the
 // same server is an offer that says how many bytes it has. If that server sends the same snapshot again, it resumes at
-// that offset. The checksum at the end covers the whole file. Releases before 0.4.0 skip the offer as a message of an
-// unknown type, and start over.
+// that offset. The checksum at the end covers the whole file.
 
 // partialRetention is how long the receiver keeps a partial snapshot, which takes as much disk space as the complete one.
 const partialRetention = 5 * time.Minute

@@ -15,7 +15,7 @@ import (
 // for the digest of its tree as of the last record in the leader's log. No follower can have applied a later record
 // yet, because later records follow the request on the same link. So servers need not remember past digests.
 
-// In these messages, Seq is the record after which the trees are compared. Releases before 0.8.0 ignore them.
+// In these messages, Seq is the record after which the trees are compared.
 const (
 	digestRequest  zab.Kind = leaderport.DigestRequest
 	digestReport   zab.Kind = leaderport.DigestReport   // the reply, with the digest as u64

@@ -66,8 +66,7 @@ func (r *Replica) FormatObstacles() (obstacles []string) {
 }
 
 // mayServe implements zab.Options.MayServe: once format 3 is on, a follower may serve only if it can read that format.
-// Releases before 0.8.0 skip a record of a later format until their log writer reaches it. Their tree is wrong in the
-// meantime, so their clients and backups must not see it.
+// Another follower might skip a record of that format. Its tree would then be wrong, so its clients and backups must not see it.
 func (r *Replica) mayServe(format uint8) bool {
 	return format >= formats.Newest || !r.state.Tree.Format3()
 }

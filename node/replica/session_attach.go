@@ -11,8 +11,7 @@ import (
 // An attach is the transaction that moves a session to a new connection. While a slow link delays it, the client may
 // give up and continue its session on another server. So the leader refuses an attach if the follower had not yet
 // applied the session's latest attach (rule no-attach-for-a-client-that-left). The follower asks again if its client is
-// still waiting. Followers up to 0.4.0 send 0 for followerApplied. The leader never refuses their attaches, because
-// such a follower would react to the refusal by telling the client that its session has expired.
+// still waiting. If followerApplied is 0, it is unknown, and the leader does not refuse.
 func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) []byte {
 	if followerApplied == 0 {
 		return encoded

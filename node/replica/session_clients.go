@@ -58,7 +58,7 @@ func (c *sessionClients) remember(id uint64, ids tree.Identities) {
 	if c.byID == nil {
 		c.byID = make(map[uint64]tree.Identities)
 	}
-	// Releases before 0.4.0 do not name a connecting client. Forget the earlier entry, because the client's address may
+	// If the request does not name the connecting client, forget the earlier entry, because the client's address may
 	// have changed.
 	if ids.Empty() {
 		delete(c.byID, id)

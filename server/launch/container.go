@@ -94,7 +94,7 @@ func containerStartup(c *config.Container) Startup {
 func writeContainerConfig(c *config.Container, zoocfg string) error {
 	myidFile := filepath.Join(c.Data, "myid")
 	info, err := os.Stat(myidFile)
-	// An empty file counts as missing, because up to 0.7.0 a power cut could leave it empty.
+	// An empty file counts as missing, because a power cut may have left it so.
 	missing := errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0
 	if missing && c.Number != "" {
 		if err := atomicfile.WriteFile(myidFile, []byte(c.Number+"\n"), 0o644); err != nil {

@@ -130,7 +130,7 @@ func (r *reading) followZooCfg(s Startup, dir, named string) (Startup, error) {
 	// Setting ZOOCFG in the environment is the usual way to run a second server beside a running one. Such a second
 	// server has no data at first, so follow ZOOCFG here.
 	s.zoocfg = named
-	ambiguity := fmt.Sprintf("ZOOCFG names %s, whose server has no data yet, but that of %s has; versions up to 0.4.0 ignored ZOOCFG", named, defaultFile)
+	ambiguity := fmt.Sprintf("ZOOCFG names %s, whose server has no data yet, but that of %s has; an earlier version may have ignored ZOOCFG", named, defaultFile)
 	if data, _ := config.DataDirectory(defaultFile); r.starts() && runningServer(filepath.Join(data, "lock")) == nil {
 		return s, fmt.Errorf("%s, so unset it; to start a second server while the first is stopped, write 'zkServer.sh %s %s'",
 			ambiguity, r.command, filepath.Base(named))

@@ -24,8 +24,8 @@ func (s *Script) pidFile() (string, error) {
 	if err == nil {
 		file = cmp.Or(file, filepath.Join(data, "zookeeper_server.pid"))
 	}
-	// Up to 0.3.0, the command 'start' ignored a ZOOPIDFILE that the shell files set, so a server that it started has
-	// its process ID in the file found above. Use the shell files' value only if that file names no running server.
+	// A server that was started without the ZOOPIDFILE of the shell files has its process ID in the file found above. Use the shell files'
+	// value only if that file names no running server.
 	if runningServer(file) == nil {
 		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
 	}

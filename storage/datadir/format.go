@@ -9,8 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// formatFile says in which format the directory's content is, and which program wrote it last. Version 0.2.0
-// and earlier ones ignore it.
+// formatFile says in which format the directory's content is, and which program wrote it last. A directory may lack it.
 const formatFile = "format"
 
 const formatText = "format %d\nwritten by zabkeeper %s\n"

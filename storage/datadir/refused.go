@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// refusedFile says why the cluster has refused this directory. Version 0.3.0 and earlier ones ignore it.
+// refusedFile says why the cluster has refused this directory.
 const refusedFile = "refused"
 
 // ErrRefused says that the cluster has refused a directory as an older copy (rule copies-do-not-vote).

@@ -11,7 +11,7 @@ import (
 // stoppedFile holds the last record of the log at a clean shutdown. Without this file, a log would look complete even
 // if it had lost its newest segment, or was truncated right after a seal, the frame that an idle log writes. The file
 // contains the number of the start that this shutdown ended (Meta.Boots). It is valid only while that start is the
-// latest one, because versions up to 0.4.0 run without updating the file.
+// latest one, because a later run may not have updated the file.
 const stoppedFile = "stopped"
 
 const stoppedText = "directory %x\nstart %d\nlast record %016x\n"

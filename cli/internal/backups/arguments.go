@@ -80,7 +80,7 @@ func namesFolder(arg string) bool { return cluster.IsPath(arg) || backup.IsName(
 var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.@-]+:/|s3:)`)
 
 // checkDestination refuses a URL that would be taken for the name of a local folder. Commands that only read backups
-// skip this check, because versions before 0.13.0 did take such a URL for a local folder, and wrote backups there.
+// skip this check, because a local folder with such a name may have backups.
 func checkDestination(_ *cobra.Command, args []string) error {
 	folder := args[0]
 	start := urlStart.FindString(folder)

@@ -32,7 +32,7 @@ type ServerStatus struct {
 	LagMs       *int64   `json:"lag_ms,omitempty"`
 }
 
-// Release returns the version of the server's program: "0.1.0", or "ZooKeeper 3.8.4".
+// Release returns the version of the server's program: zabkeeper's bare number, or "ZooKeeper 3.8.4".
 func (s *ServerStatus) Release() string { return (&diagnosis.Server{Version: s.Version}).Release() }
 
 // RoleDown is the role of a server that does not answer.

@@ -69,8 +69,7 @@ type checkResult struct {
 }
 
 // checkInTurn sends the check to one server after another, until one accepts it. It moves on when a server fails, or
-// has not replied within hedgeDelay. It never cancels a check, because servers before 0.5.0 log a warning if a client
-// abandons a TLS handshake.
+// has not replied within hedgeDelay. It never cancels a check, so that it abandons no TLS handshake.
 func (c *Cluster) checkInTurn(ctx context.Context, check top.Request, timeout time.Duration) <-chan checkResult {
 	results := make(chan checkResult, len(c.Servers))
 	accepted := make(chan struct{}, len(c.Servers))

@@ -9,7 +9,7 @@ type Limits struct {
 	// DisabledSchemes are the ACL schemes that are turned off on the server. An ACL entry with such a scheme admits no
 	// client.
 	DisabledSchemes []string `json:"disabled_schemes,omitempty"`
-	// Disk is zero before 0.16.0.
+	// Disk is zero if the server does not report it.
 	Disk DiskLimits `json:"data_disk,omitzero"`
 }
 

@@ -21,37 +21,37 @@ type Observation struct {
 type Self struct {
 	wire.ServerStatus
 	Observations []Observation `json:"observations,omitempty"`
-	// Figures is nil if the server makes no observations: it is older than 0.5.0, or stands in for a ZooKeeper.
+	// Figures is nil if the server makes no observations, because it stands in for a ZooKeeper.
 	Figures *Figures `json:"figures,omitempty"`
-	// Limits are zero before 0.9.0.
+	// Limits are zero if the server does not report them.
 	Limits Limits `json:"limits,omitzero"`
 	// Settings has the rules and limits on which all servers should agree, by key.
 	Settings map[string]string `json:"settings,omitempty"`
 	// Untested is set in a reply to "roll" if no write occurred during the check, so that the voters' disks were not
 	// tested.
 	Untested bool `json:"untested,omitempty"`
-	// TimeMs is the server's wall clock, in milliseconds since 1970; 0 before 0.7.0.
+	// TimeMs is the server's wall clock, in milliseconds since 1970; 0 if it is unknown.
 	TimeMs int64 `json:"time_ms,omitempty"`
-	// Realms is how the server treats Kerberos principals; nil if it has no rules for them, and before 0.9.0.
+	// Realms is how the server treats Kerberos principals; nil if it has no rules for them.
 	Realms *realms.Mode `json:"realms,omitempty"`
 	// NextFormat is nil unless the server is the leader and supports a later data format than the cluster uses.
 	NextFormat *NextFormat `json:"next_format,omitempty"`
-	// Srvr is the same server's reply to srvr; "" before 0.10.0. It is included because, behind a load balancer, a
+	// Srvr is the same server's reply to srvr, or "". It is included because, behind a load balancer, a
 	// second connection may reach another server.
 	Srvr string `json:"srvr,omitempty"`
-	// Files is set only in a reply to "roll", and not before 0.18.0.
+	// Files is set only in a reply to "roll". A server may leave it out.
 	Files Files `json:"files,omitempty"`
-	// HidesAddresses is set if ZooKeeper's clients see no addresses in /zookeeper/config; false before 0.18.0.
+	// HidesAddresses is set if ZooKeeper's clients see no addresses in /zookeeper/config.
 	HidesAddresses bool `json:"hides_addresses,omitempty"`
 	// Omits is set if the server plays its role in the cluster, but serves no clients, because its settings omit a protection.
 	Omits bool `json:"omits_protection,omitempty"`
-	// Reload is nil before 0.14.0.
+	// Reload is nil if the server does not report it.
 	Reload *Reload `json:"reload,omitempty"`
 	// Unreached says, for each server to which this one has lately failed to connect, at which port and in which step.
-	// It is empty before 0.15.0, and without a leader, because these failures are then among the Observations.
+	// It is empty without a leader, because these failures are then among the Observations.
 	Unreached map[uint32]string `json:"unreached,omitempty"`
 	// RefusingQuotas counts the hard quotas that have refused writes of this server's clients within QuotaWindow. It is not
-	// among the Observations, because releases before 0.18.0 take a code that they do not know for a warning.
+	// among the Observations, because a command may take a code that it does not know for a warning.
 	RefusingQuotas int `json:"refusing_quotas,omitempty"`
 }
 
@@ -73,10 +73,10 @@ type Figures struct {
 	WriteMs   float64  `json:"write_ms"`
 	Memory    []Memory `json:"memory"`
 	// These are the mean times of the latest writes of this server's clients, and of the latest syncs of its disk. They are
-	// 0 if there were none in the last minutes, and before 0.18.0.
+	// 0 if there were none in the last minutes, or if the server does not report them.
 	RecentWriteMs float64 `json:"recent_write_ms,omitempty"`
 	RecentSyncMs  float64 `json:"recent_sync_ms,omitempty"`
-	// Clients counts the connections that have a session, which probes do not; nil before 0.18.0.
+	// Clients counts the connections that have a session, which probes do not; nil if the server does not report it.
 	Clients *int `json:"clients,omitempty"`
 }
 
@@ -139,7 +139,7 @@ func (s *Server) Reload() *Reload {
 	return s.Self.Reload
 }
 
-// Release returns the version of the server's program: "0.1.0", or "ZooKeeper 3.8.4".
+// Release returns the version of the server's program: zabkeeper's bare number, or "ZooKeeper 3.8.4".
 func (s *Server) Release() string {
 	version, _, _ := strings.Cut(s.Version, ", built on ")
 	if _, own, is := strings.Cut(version, "-zabkeeper-"); is {

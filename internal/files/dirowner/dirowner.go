@@ -21,7 +21,7 @@ import (
 )
 
 // File is the name of the stamp. It has the same content in a data directory and in the directories that it links to.
-// Versions before 0.8.0 ignore it.
+// A directory may have been used without an update of it.
 const File = "used-by"
 
 const bytesMax = 16 << 10

@@ -16,7 +16,7 @@ const (
 	// requestBytes is the length of an optional field after the members. The field is present if a client's request has
 	// caused this configuration, or if the hash of a node table follows.
 	requestBytes = 4 + 8
-	// tableBytes is the length of the hash of a node table, which comes last. Release 0.2.0 accepts and ignores it.
+	// tableBytes is the length of the hash of a node table, which comes last. A stored configuration may lack it.
 	tableBytes = 8
 )
 

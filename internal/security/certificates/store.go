@@ -48,7 +48,7 @@ func (s *store) trusted() []*x509.Certificate {
 }
 
 // checkIssuers returns an error if the store has an authority that is neither trusted nor signed by a trusted
-// authority. Version 0.4.0 trusted such authorities.
+// authority. An operator may expect the server to trust it.
 func (s *store) checkIssuers(roots *x509.CertPool) error {
 	for _, c := range s.certificates {
 		_, err := c.Verify(x509.VerifyOptions{Roots: roots, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})

@@ -13,8 +13,7 @@ import (
 // checkForeignTable refuses a caller with a member's number if nothing but the data connects the two servers: the
 // caller's node table names no other member, and this server has not reached the caller at the member's address
 // (rule settings-lead-to-a-cluster). Such a caller is probably a copy, as in a staging cluster. A copy does not
-// normally dial the original cluster, but it does if it runs a release before 0.8.0, or has met a copy that has the
-// original settings.
+// normally dial the original cluster, but it does if it has met a copy that has the original settings.
 func (r *Roster) checkForeignTable(c *caller) error {
 	if c.empty() || c.TableText == "" || !c.record.relation.isMember() {
 		return nil

@@ -17,7 +17,7 @@ type Hello struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
 	Run         uint64 // see RunNumber
-	// Progress is the result of the function Progress. Releases before 0.8.0 send its value at the start of their run.
+	// Progress is the result of the function Progress.
 	Progress zxid.Zxid
 	// VotesAsOf is the newest committed configuration in which the sender knows that it has a vote, or 0.
 	VotesAsOf zxid.Zxid

@@ -196,7 +196,7 @@ func (m *measurement) report(limit int) (r *top.Report, isPartial bool) {
 		Subtrees:  rows(m.subtrees),
 		PauseMs:   m.pause.Milliseconds(),
 	}
-	// Servers before 0.18.0 ask for no recount, and rely on getting these rows.
+	// A server that asks for no recount relies on getting these rows.
 	for _, path := range append([]string{m.query.Path}, m.extraPaths...) {
 		if row := m.subtrees[path]; row != nil && !slices.ContainsFunc(r.Subtrees, func(r top.Row) bool { return r.Path == path }) {
 			r.Subtrees = append(r.Subtrees, *row)

@@ -67,7 +67,7 @@ type distance struct {
 // silenceMax is the time after which a server no longer counts toward a quorum.
 const silenceMax = 500 * time.Millisecond
 
-// Heard notes a heartbeat. The sync time is 0 if the sender does not report it, as in releases before 0.7.0.
+// Heard notes a heartbeat. The sync time is 0 if the sender does not report it.
 func (d *Distances) Heard(id zxid.ServerID, roundTrip, sync, now time.Duration) {
 	if d.servers == nil {
 		d.servers = map[zxid.ServerID]distance{}

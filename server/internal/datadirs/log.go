@@ -140,8 +140,8 @@ func (s *search) chooseNewLog(wanted string) error {
 	return nil
 }
 
-// hasUselessLink recognizes the link that 0.2.0 and 0.3.0 made for a relative dataLogDir. That link leads nowhere, so
-// those versions failed to start, and never logged a record.
+// hasUselessLink recognizes a link whose target is a relative dataLogDir. That link leads nowhere, so no server has started with it, or
+// logged a record.
 func (s *search) hasUselessLink() bool {
 	text, _ := os.Readlink(s.link)
 	return strings.HasSuffix(text, inLogDir) && !filepath.IsAbs(text) && !exists(s.link) && isNew(s.Data)

@@ -46,7 +46,7 @@ var kinds = map[string]kind{
 	"tables":          serversData,
 	protection.File:   serversData,
 	"unused-line":     serversData,
-	"earlier-reading": serversData, // releases up to 0.16.0 may have left it
+	"earlier-reading": serversData, // nothing reads it, but a directory may have it
 	"earlier-logins":  serversData,
 	"replaced":        serversData,
 	"rehearsed":       serversData,

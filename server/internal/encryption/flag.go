@@ -112,8 +112,8 @@ func (f Flag) Prepare(c *config.Config) config.Problems {
 	if f.Path == "" {
 		return nil
 	}
-	// Up to 0.5.0, server_tls.unified required files in the settings, and --tls then enabled encryption. Keep that
-	// meaning: such settings are not the first step of enabling TLS, in which a server only accepts it.
+	// If server_tls.unified comes with files in the settings, --tls enables encryption. Such settings are not the first step of enabling
+	// TLS, in which a server only accepts it.
 	if s := &c.ServerTLS; s.Unified && (s.Certificate != "" || s.SecretFile != "") {
 		s.Enabled = true
 	}
@@ -125,7 +125,7 @@ func (f Flag) Prepare(c *config.Config) config.Problems {
 }
 
 // dropUnknownCiphers removes unknown and insecure cipher suites from the settings, with a warning instead of an error.
-// Up to 0.5.0, --tls ignored the list, so a server with such entries must still start after an upgrade.
+// With --tls, existing settings may have such entries, and their server must start.
 func dropUnknownCiphers(table string, c *config.Certificates) (warnings config.Problems) {
 	secure := tls.CipherSuites()
 	var known []string

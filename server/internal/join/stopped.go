@@ -144,7 +144,7 @@ func (r Request) stoppedServers() (all []joinedBefore) {
 }
 
 // likeliest returns the stopped servers that are members of the contacted server's cluster. If none is a member, it
-// returns those that are guests of that cluster. Versions up to 0.8.0 left a guest's directory behind at each restart,
+// returns those that are guests of that cluster. A guest may have left a directory behind at each restart,
 // so of several guests with the same address, only the newest counts.
 func likeliest(stopped []joinedBefore, contact *remote.Self) []joinedBefore {
 	var members, guests []joinedBefore

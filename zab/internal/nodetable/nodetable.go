@@ -52,7 +52,7 @@ type Situation struct {
 	Members []Row
 	// Completed is set if one of those addresses is more complete than the one in the configuration.
 	Completed bool
-	// Follows is the hash of the node table that caused the last change of the members. Version 0.2.0 stores 0.
+	// Follows is the hash of the node table that caused the last change of the members. It is 0 if that is unknown.
 	Follows uint64
 	// Unchanged is set if the members have not changed since the cluster was bootstrapped.
 	Unchanged bool

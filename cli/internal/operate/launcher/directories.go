@@ -51,8 +51,8 @@ func (s *subject) directories() (dirs []directory, err error) {
 }
 
 // startedWith returns the table with which a server was last started, or nil if that is unknown. The file N.table has a
-// line about the program, and then the rows. Up to 0.8.0 the file had only the path of a table. The table at that path
-// may have been edited since, so isCertain is false for such an old file.
+// line about the program, and then the rows. A file may also have only the path of a table. That table may have been edited since, so
+// isCertain is then false.
 func (s *subject) startedWith(name string) (table *config.Table, isCertain bool) {
 	file := filepath.Join(s.data, name+".table")
 	text, err := textfile.ReadBytes(file, textfile.BytesMax)
@@ -85,7 +85,7 @@ func commonCluster(dirs []directory) (clusterID, error) {
 }
 
 // ownDirectories returns the directories that belong to the node table's cluster, and those that belong to no cluster.
-// There may be others, because up to 0.8.0 each table could bootstrap its own cluster in the same DATA_DIR.
+// There may be others, if another table has bootstrapped its own cluster in the same DATA_DIR.
 func (s *subject) ownDirectories(all []directory) ([]directory, error) {
 	listed := slices.DeleteFunc(slices.Clone(all), func(dir directory) bool { return s.table.Row(dir.number) == nil })
 	own, err := commonCluster(listed)

@@ -436,14 +436,15 @@ nothing_has_a_secret() {
 
 # Neither the playbook nor the package restarts a server whose settings would stop the new program.
 upgrade_needs_consent() {
-  cp cluster.toml cluster.toml.right
-  printf '\n[sasl.users]\nsuper_digest = "only a warning in the last release"\n' >>cluster.toml
   play apply -e 'zabkeeper_package=old/*.deb'
   before=$(state)
-  fails_with 'super_digest' play apply
+  # shellcheck disable=SC2016 # sed's last line
+  misplace='$a [sasl.users]\nsuper_digest = "the last release starts with this"'
+  refused super_digest "$misplace" cluster.toml
+  on 10.0.0.3 "cp /etc/zabkeeper/server.toml /tmp/right.toml; sed '$misplace' /tmp/right.toml >/etc/zabkeeper/server.toml"
   on 10.0.0.3 'dpkg -i /var/cache/zabkeeper/package.deb' 2>&1 | grep 'still runs the old program'
+  on 10.0.0.3 'cat /tmp/right.toml >/etc/zabkeeper/server.toml'
   test "$before" = "$(state)"
-  mv cluster.toml.right cluster.toml
 }
 
 all_run() { test "$(zabkeeper status | grep -E 'leader|follower' | grep -cF " $1")" = 3; }

@@ -24,16 +24,18 @@ const (
 	// A batch shrinks after large or dropped results, and grows otherwise, up to the second of these numbers of reads.
 	batchReadsFirst = 16
 	batchReadsMax   = 256
-	// batchBytesMax limits the text of the results that a batch keeps.
+	// batchBytesMax limits the text of the results that wait for their turn.
 	batchBytesMax = 8 << 20
 )
 
 // earlyReads has the reads of a script that were started before their turn. The zero value has none.
 type earlyReads struct {
-	reads []*earlyRead // in the order of their lines
-	size  int          // of the last batch
-	waste bool         // the last batch has dropped a read
-	bytes atomic.Int64 // of the last batch's results
+	reads   []*earlyRead // in the order of their lines
+	size    int          // of the last batch
+	waste   bool         // the last batch has dropped a read
+	bytes   atomic.Int64 // of the last batch's results
+	taken   atomic.Int64 // how many of those bytes have had their turn
+	hasSent bool         // there has been a batch
 
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -84,7 +86,7 @@ func (sh *shell) startReads(ctx context.Context, number int, line string, follow
 	if len(batch) == 1 {
 		return
 	}
-	a.reads = batch
+	a.reads, a.hasSent = batch, true
 	ctx, a.cancel = context.WithCancel(ctx)
 	for _, r := range batch {
 		a.start(ctx, sh, r, r == first)
@@ -99,6 +101,7 @@ func (a *earlyReads) resize() {
 		a.size = cmp.Or(min(a.size*2, batchReadsMax), batchReadsFirst)
 	}
 	a.waste = false
+	a.taken.Store(0)
 }
 
 // plainRead parses a line that only reads, usually with one request, and prints nothing but its result. For any other
@@ -145,7 +148,7 @@ func (a *earlyReads) start(ctx context.Context, sh *shell, r *earlyRead, isFirst
 	a.running.Go(func() {
 		defer close(r.done)
 		res, err := r.command.run(ctx, sh, r.input)
-		if a.bytes.Add(int64(len(res.text))) > batchBytesMax && !isFirst {
+		if a.bytes.Add(int64(len(res.text)))-a.taken.Load() > batchBytesMax && !isFirst {
 			r.dropped = true
 			return
 		}
@@ -195,6 +198,11 @@ func (r *earlyRead) isAnswered() bool {
 // runCommand runs a parsed command within its time limit, or takes the result of its early read.
 func (sh *shell) runCommand(ctx context.Context, c *command, in *input, limit time.Duration) (res result, err error) {
 	r := sh.early
+	defer func() { sh.ahead.taken.Add(int64(len(res.text))) }()
+	// This read may wait behind the replies to dropped ones. The client still limits the time between two replies.
+	if c.readsAhead && sh.ahead.hasSent {
+		limit = 0
+	}
 	if r != nil && r.isDone() && r.isAnswered() && r.requests.Load() == 1 && !sh.wasInterrupted() {
 		return r.result, r.err // without the cost of catching signals
 	}

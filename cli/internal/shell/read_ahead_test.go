@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
@@ -117,4 +119,54 @@ func TestLargeValuesAreReadWhole(t *testing.T) {
 	require.NoError(t, sh.run(t.Context(), nil))
 	require.Equal(t, len("Created /a\n")+30*len(value), screen.Len())
 	require.Less(t, sh.ahead.size, batchReadsFirst)
+}
+
+// printSignal is an output that reports each write.
+type printSignal chan struct{}
+
+func (s printSignal) Write(p []byte) (int, error) {
+	s <- struct{}{}
+	return len(p), nil
+}
+
+// The link is slower than the output: the server sends each value only when the previous one has been printed.
+func TestLargeValuesCrossASlowLinkOnce(t *testing.T) {
+	const lines = batchReadsFirst
+	s, addr := newServer(t)
+	sh, _ := newInteractive(t, addr)
+	sh.Stdin = strings.NewReader("create /a " + strings.Repeat("x", 900<<10) + "\n")
+	require.NoError(t, sh.run(t.Context(), nil))
+	printed := make(printSignal, lines)
+	var reads atomic.Int64
+	s.Decide(func(r clienttest.Request) clienttest.Action {
+		if r.Op == wire.OpGetData && r.Path == "/a" && reads.Add(1) > 1 {
+			select {
+			case <-printed:
+			case <-t.Context().Done():
+			}
+		}
+		return clienttest.Answer
+	})
+	sh, _ = newInteractive(t, addr)
+	sh.out, sh.Stdin = newScreen(printed), strings.NewReader(strings.Repeat("read /a\n", lines))
+	require.NoError(t, sh.run(t.Context(), nil))
+	require.EqualValues(t, lines, reads.Load())
+}
+
+func TestRepliesToDroppedReadsDoNotUseUpTheTimeout(t *testing.T) {
+	_, addr := newServer(t)
+	sh, _ := newInteractive(t, addr)
+	require.NoError(t, sh.connect(t.Context()))
+	defer sh.disconnect()
+	sh.startReads(t.Context(), 1, "get /a", []byte("get /b\n"))
+	sh.ahead.stop()
+	for _, isRead := range []bool{true, false} {
+		c := &command{readsAhead: isRead, run: func(ctx context.Context, _ *shell, _ *input) (result, error) {
+			_, hasDeadline := ctx.Deadline()
+			return result{value: hasDeadline}, nil
+		}}
+		res, err := sh.runCommand(t.Context(), c, nil, time.Minute)
+		require.NoError(t, err)
+		require.Equal(t, !isRead, res.value)
+	}
 }

@@ -35,7 +35,7 @@ linters:
         - pattern: ^(fmt\.Print.*|print|println)$
           msg: write to the given stream, or log
         - pattern: ^panic$
-          msg: use invariant.Hold
+          msg: use invariant.Assert
     nolintlint:
       require-explanation: true
       require-specific: true

@@ -31,8 +31,8 @@ func runServer(t *testing.T, h *history, snapshotsAt ...int) (*disk.Disk, string
 	require.NoError(t, err)
 	ops := []zab.PersistOp{{Kind: zab.PersistPromise, Epoch: 1, To: 1}}
 	for i, r := range h.records {
-		_, err := d.Execute(append(ops, zab.PersistOp{Kind: zab.PersistAppend, Records: h.records[i : i+1]}), func(*zab.PersistOp) {})
-		require.NoError(t, errors.Join(err, d.Idle(r.Zxid), d.Headroom()))
+		_, err := d.Persist(append(ops, zab.PersistOp{Kind: zab.PersistAppend, Records: h.records[i : i+1]}), func(*zab.PersistOp) {})
+		require.NoError(t, errors.Join(err, d.SealLog(r.Zxid), d.PreallocateNextSegment()))
 		ops = nil
 		if len(snapshotsAt) > 0 && snapshotsAt[0] == i+1 {
 			snapshotsAt = snapshotsAt[1:]
@@ -43,9 +43,9 @@ func runServer(t *testing.T, h *history, snapshotsAt ...int) (*disk.Disk, string
 }
 
 func saveSnapshot(t *testing.T, d *disk.Disk, l Loaded) {
-	_, err := d.Save(l.State, func() bool { return false })
-	d.AskTrim()
-	_, _, trimErr := d.TrimIfAsked()
+	_, err := d.WriteSnapshot(l.State, func() bool { return false })
+	d.RequestPurge()
+	_, _, trimErr := d.PurgeIfRequested()
 	require.NoError(t, errors.Join(err, trimErr))
 }
 
@@ -162,9 +162,9 @@ func compareReaders(t *testing.T, h *history, dir string, clean bool) (starts bo
 		}
 		if i == 0 {
 			saved = damage.Loss.Saved
-			lost = damage.Loss.Lost("")
+			lost = damage.Loss.Describe("")
 		}
-		if damage.Loss.Saved != saved || damage.Loss.Lost("") != lost {
+		if damage.Loss.Saved != saved || damage.Loss.Describe("") != lost {
 			t.Errorf("the start says %q, but reader %d says %q", startErr, i, err)
 		}
 	}
@@ -177,7 +177,7 @@ func compareReaders(t *testing.T, h *history, dir string, clean bool) (starts bo
 	require.NoError(t, salvageErr)
 	same := loss.found // with its doubts, which the exported fields cannot express
 	same.Saved, same.Last, same.Open = loss.Saved, loss.Last, loss.Open
-	if salvaged.Zxid != saved || same.Lost("") != lost || len(loss.Damage) == 0 {
+	if salvaged.Zxid != saved || same.Describe("") != lost || len(loss.Damage) == 0 {
 		t.Errorf("the start says %q, but salvage says:\n%s", startErr, loss)
 	}
 	if salvaged.Tree.Digest() != h.state(int(saved.Counter())+1).Tree.Digest() || loss.Last != last && (clean || !loss.Open) {
@@ -201,8 +201,8 @@ func checkScrub(t *testing.T, h *history, snapshotsAt []int, file, corruption st
 		t.Error("the scrub finds nothing")
 	}
 	for range 3 { // as the engine does
-		d.AskTrim()
-		_, _, err := d.TrimIfAsked()
+		d.RequestPurge()
+		_, _, err := d.PurgeIfRequested()
 		require.NoError(t, err)
 		if d.Damage().SnapshotFrom != 0 {
 			saveSnapshot(t, d, h.state(len(h.records)))

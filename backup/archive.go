@@ -85,8 +85,8 @@ func (a *Archive) open() error {
 // openLog opens a log that continues after the transaction z. After an error, no file is open.
 func openLog(fsys vfs.FS, dir string, z zxid.Zxid, chain uint64) (*wal.Log, error) {
 	log, _, err := wal.Open(fsys, wal.Options{Dir: dir, SegmentBytes: segmentBytes, Create: true})
-	if err == nil && log.Last() < z {
-		if err = log.Rebase(z, chain); err != nil {
+	if err == nil && log.LastZxid() < z {
+		if err = log.ResetTo(z, chain); err != nil {
 			err = errors.Join(err, log.Close())
 		}
 	}
@@ -116,8 +116,8 @@ func (a *Archive) isLogFileMissing() bool {
 	if a.log == nil {
 		return false
 	}
-	a.log.NoteDeleted()
-	return a.log.Unlinked() || errors.Is(a.log.Damage().Err, fs.ErrNotExist)
+	a.log.DetectDeletedSegments()
+	return a.log.IsActiveSegmentUnlinked() || errors.Is(a.log.Damage().Err, fs.ErrNotExist)
 }
 
 // Follow archives the transactions that were committed since the last call. ErrDeleted and ErrRefused are final. After
@@ -143,11 +143,11 @@ func (a *Archive) Follow(from Server, waitingMax int64) error {
 }
 
 func (a *Archive) follow(from Server, waitingMax int64) error {
-	for applied := from.Applied(); a.log.Last() < applied; {
+	for applied := from.Applied(); a.log.LastZxid() < applied; {
 		if a.sender != nil && a.log.Bytes() >= waitingMax {
 			return ErrFull
 		}
-		raw, err := from.ReadLog(wal.Position{Zxid: a.log.Last(), Chain: a.log.LastChain()}, readBytes)
+		raw, err := from.ReadLog(wal.Position{Zxid: a.log.LastZxid(), Chain: a.log.LastChainHash()}, readBytes)
 		if err != nil {
 			return err
 		}
@@ -172,12 +172,12 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 		}
 		return err
 	}
-	return a.log.Seal()
+	return a.log.WriteSeal()
 }
 
 // append adds committed records to the log.
 func (a *Archive) append(records []record.Record) error {
-	a.log.NoteCommitted(records[len(records)-1].Zxid)
+	a.log.SetCommitted(records[len(records)-1].Zxid)
 	if a.sender != nil {
 		defer a.sender.notify()
 		return a.log.Append(records)
@@ -203,7 +203,7 @@ func (a *Archive) Last() zxid.Zxid {
 	if a.log == nil {
 		return 0
 	}
-	return a.log.Last()
+	return a.log.LastZxid()
 }
 
 // Sent returns the last transaction that the folder has, or 0 if the folder does not have the snapshot yet.
@@ -240,7 +240,7 @@ func (a *Archive) Leave() (err error) {
 	if a.log != nil {
 		err = errors.Join(err, a.log.Close())
 	}
-	a.noteClosed()
+	a.markClosed()
 	if a.sender != nil {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(a.folder.dir, a.name)))
 	}
@@ -250,9 +250,9 @@ func (a *Archive) Leave() (err error) {
 // closeTime limits the upload of the flag file that marks an archive as closed.
 const closeTime = 2 * time.Second
 
-// noteClosed marks the backup as closed, so that it can be pruned at once. If marking fails, the backup can be pruned
+// markClosed marks the backup as closed, so that it can be pruned at once. If marking fails, the backup can be pruned
 // after abandonedAfter.
-func (a *Archive) noteClosed() {
+func (a *Archive) markClosed() {
 	if a.check() != nil {
 		return
 	}
@@ -278,5 +278,5 @@ func (noPreallocFS) Create(name string) (vfs.File, error) {
 
 func (growingFile) Preallocate(int64) error { return nil }
 
-// Unwrap lets vfs.Unlinked see the file.
+// Unwrap lets vfs.IsUnlinked see the file.
 func (f growingFile) Unwrap() vfs.File { return f.File }

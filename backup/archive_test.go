@@ -22,7 +22,7 @@ func TestFailedLogIsClosed(t *testing.T) {
 		if done = err == nil; done {
 			err = log.Close()
 		}
-		if open := mem.Opened(); err != nil && !errors.Is(err, fault) || open > 0 {
+		if open := mem.OpenFileCount(); err != nil && !errors.Is(err, fault) || open > 0 {
 			t.Errorf("fault at operation %d: %d files stay open; %v", at, open, err)
 		}
 	}

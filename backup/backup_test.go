@@ -27,7 +27,7 @@ func TestDirectoryOfACrashedServer(t *testing.T) {
 	require.NoError(t, err)
 	log, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(dir, logDir), Create: true})
 	require.NoError(t, err)
-	log.NoteCommitted(h.records[3].Zxid)
+	log.SetCommitted(h.records[3].Zxid)
 	require.NoError(t, errors.Join(log.Append(h.records), log.Close()))
 	if l, err := Load(dir, time.Time{}); err != nil || l.Tree.Digest() != h.state(10).Tree.Digest() {
 		t.Errorf("the newest state: %+v, %v", l, err)

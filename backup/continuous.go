@@ -96,7 +96,7 @@ func (m *maker) archive(ctx context.Context) (err error) {
 	a.freshness.record(Proof{Zxid: first.Zxid, At: first.Current})
 	running, stop := context.WithCancel(ctx)
 	var confirming sync.WaitGroup
-	confirming.Go(func() { a.source.KeepConfirming(running, a.freshness.record) })
+	confirming.Go(func() { a.source.ReportCaughtUpPeriodically(running, a.freshness.record) })
 	err = a.run(running, graceCtx)
 	stop()
 	confirming.Wait()
@@ -273,7 +273,7 @@ func (a *archiver) finish(ctx, graceCtx context.Context) error {
 	var err error
 	if ctx.Err() != nil {
 		var proof Proof
-		if proof, err = a.source.Confirm(graceCtx); err == nil {
+		if proof, err = a.source.AwaitCaughtUp(graceCtx); err == nil {
 			a.freshness.record(proof)
 		}
 		err = errors.Join(err, a.follow(graceCtx))

@@ -88,7 +88,7 @@ func (c *fakeCluster) ReadLog(after wal.Position, maxBytes int) ([]byte, error) 
 	return c.h.ReadLog(after, maxBytes)
 }
 
-func (c *fakeCluster) Confirm(context.Context) (Proof, error) {
+func (c *fakeCluster) AwaitCaughtUp(context.Context) (Proof, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.noQuorum {
@@ -105,7 +105,7 @@ func (c *fakeCluster) Confirm(context.Context) (Proof, error) {
 	return Proof{c.h.Applied(), time.Now()}, err
 }
 
-func (c *fakeCluster) KeepConfirming(ctx context.Context, confirmed func(Proof)) {
+func (c *fakeCluster) ReportCaughtUpPeriodically(ctx context.Context, confirmed func(Proof)) {
 	for wait.For(time.Second, ctx.Done()) {
 		c.mu.Lock()
 		if !c.noQuorum {
@@ -116,7 +116,7 @@ func (c *fakeCluster) KeepConfirming(ctx context.Context, confirmed func(Proof))
 }
 
 func (c *fakeCluster) Load(ctx context.Context) (Loaded, error) {
-	proof, err := c.Confirm(ctx)
+	proof, err := c.AwaitCaughtUp(ctx)
 	if err != nil {
 		return Loaded{}, err
 	}
@@ -126,7 +126,7 @@ func (c *fakeCluster) Load(ctx context.Context) (Loaded, error) {
 }
 
 func (c *fakeCluster) LoadAndClose(ctx context.Context) (Loaded, error) { return c.Load(ctx) }
-func (*fakeCluster) Stranded(context.Context) error                     { return nil }
+func (*fakeCluster) WhyCannotCatchUp(context.Context) error             { return nil }
 func (*fakeCluster) Members() *pull.Members                             { return pull.NewMembers(noAddresses{}) }
 func (*fakeCluster) Done() <-chan struct{}                              { return nil }
 func (*fakeCluster) Close() error                                       { return nil }

@@ -195,7 +195,7 @@ func (f *Folder) write(ctx context.Context, state Loaded, continuous bool) (Kept
 		unrelated:  state.unrelated,
 		relatives:  relatives{slices.Clone(state.has), state.lacks},
 	}
-	backup.add(state.History().LastIdentified())
+	backup.add(state.History().LastWithEpochID())
 	for _, name := range backup.kindFiles() {
 		if err := vfs.WriteFile(vfs.OS{}, filepath.Join(workDir, "backup", snapshotDir, name), markerContent); err != nil {
 			return Kept{}, err

@@ -65,7 +65,7 @@ func (a *archiver) checkFreshness(ctx context.Context) error {
 		return nil
 	}
 	f.lastLeaderCheck = time.Now()
-	if err := a.source.Stranded(ctx); err == nil {
+	if err := a.source.WhyCannotCatchUp(ctx); err == nil {
 		f.leaderlessChecks = 0
 	} else if f.leaderlessChecks++; f.leaderlessChecks == leaderlessChecksMax {
 		return err

@@ -76,7 +76,7 @@ func (k *Kept) isIn(h lineage.History) lineage.Verdict {
 // continues reports whether the names of the files prove that a backup's history contains another backup.
 func (k *Kept) continues(other *Kept) bool {
 	return slices.ContainsFunc(append(slices.Clip(k.has), k.last()), func(known lineage.Record) bool {
-		return lineage.Through(known).Contains(other.last()) == lineage.Yes
+		return lineage.HistoryEndingAt(known).Contains(other.last()) == lineage.Yes
 	})
 }
 
@@ -145,7 +145,7 @@ func (t epochTracker) after(records []record.Record) (_ epochTracker, files []st
 		if t.last.ID != 0 {
 			continue
 		}
-		if t.last.ID = lineage.IDIn(r); t.last.ID != 0 {
+		if t.last.ID = lineage.EpochIDOf(r); t.last.ID != 0 {
 			files = append(files, hasFile(t.last))
 		}
 	}

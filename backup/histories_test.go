@@ -50,7 +50,7 @@ func (h *history) elect(id lineage.ID) *history {
 	if id == 0 {
 		return h
 	}
-	return h.transaction(lineage.Identify(h.newest().Tree, epoch, id))
+	return h.transaction(lineage.EpochIDMulti(h.newest().Tree, epoch, id))
 }
 
 // restore notes in the list of epochs that the tree was replaced by that of another history.

@@ -108,7 +108,7 @@ func (f *Folder) describe(ctx context.Context, name string, files map[string]obj
 	for file, o := range files {
 		backup.Bytes += o.bytes
 		backup.lastWritten = latest(backup.lastWritten, o.modified)
-		backup.noteFile(file)
+		backup.updateFromFileName(file)
 		if proof, ok := parseProofFile(path.Base(file)); ok {
 			proofs = append(proofs, proof)
 		}
@@ -134,8 +134,8 @@ func (f *Folder) describe(ctx context.Context, name string, files map[string]obj
 	return backup, err
 }
 
-// noteFile updates the description of a backup from the name of one of its files.
-func (k *Kept) noteFile(file string) {
+// updateFromFileName updates the description of a backup from the name of one of its files.
+func (k *Kept) updateFromFileName(file string) {
 	dir, name := path.Split(file)
 	if z, ok := snapshot.ParseName(name); ok {
 		k.Zxid = max(k.Zxid, z)

@@ -48,7 +48,7 @@ func errUnconfirmed(cause error) error {
 func (p *pulled) Load(ctx context.Context) (Loaded, error) {
 	state, err := p.newest(ctx)
 	if err == nil {
-		_, err = p.Confirm(ctx)
+		_, err = p.AwaitCaughtUp(ctx)
 	}
 	return state, err
 }
@@ -83,8 +83,8 @@ func (p *pulled) ReadLog(after wal.Position, _ int) ([]byte, error) {
 	return raw, nil
 }
 
-// Confirm implements Source.
-func (p *pulled) Confirm(ctx context.Context) (Proof, error) {
+// AwaitCaughtUp implements Source.
+func (p *pulled) AwaitCaughtUp(ctx context.Context) (Proof, error) {
 	asked := time.Now()
 	head, err := p.reader.Confirm(ctx, *p.head.Load())
 	// The log no longer links the two heads. An archive cannot reach the new one either, so none gets its proof.
@@ -121,20 +121,20 @@ func (p *pulled) advance(to wal.Position) {
 // confirmEvery is the pause between two confirmations.
 const confirmEvery = time.Second / 2
 
-// KeepConfirming implements Source. Meanwhile the tail receives the records.
-func (p *pulled) KeepConfirming(ctx context.Context, confirmed func(Proof)) {
+// ReportCaughtUpPeriodically implements Source. Meanwhile the tail receives the records.
+func (p *pulled) ReportCaughtUpPeriodically(ctx context.Context, confirmed func(Proof)) {
 	var receiving sync.WaitGroup
 	defer receiving.Wait()
 	receiving.Go(func() { p.tail.Run(ctx, p.reader, *p.head.Load(), p.advance) })
 	for again := true; again; again = wait.For(confirmEvery, ctx.Done()) {
-		if proof, err := p.Confirm(ctx); err == nil {
+		if proof, err := p.AwaitCaughtUp(ctx); err == nil {
 			confirmed(proof)
 		}
 	}
 }
 
-// Stranded implements Source.
-func (p *pulled) Stranded(context.Context) error {
+// WhyCannotCatchUp implements Source.
+func (p *pulled) WhyCannotCatchUp(context.Context) error {
 	if refusal := p.refusal.Load(); refusal != nil {
 		return *refusal
 	}

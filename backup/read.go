@@ -108,8 +108,8 @@ func splitAddress(address string) (folder, name string) {
 // reportDoubts warns of what is wrong with the readable data directory at this address.
 func (l *Loaded) reportDoubts(address string, report func(string)) {
 	lost := "nothing"
-	if d, err := datadir.Inspect(vfs.OS{}, address); err == nil && d.Refusal() != "" {
-		report(fmt.Sprintf("warning: %s is known to be an older copy, so another server may have later writes: %s", address, d.Refusal()))
+	if d, err := datadir.Inspect(vfs.OS{}, address); err == nil && d.RefusalReason() != "" {
+		report(fmt.Sprintf("warning: %s is known to be an older copy, so another server may have later writes: %s", address, d.RefusalReason()))
 		lost = "unknown"
 	}
 	if l.harmlessDamage != nil {

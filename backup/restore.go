@@ -68,7 +68,7 @@ func (r *Restore) CheckCluster(ctx context.Context, state Loaded, to Target) err
 		return err
 	}
 	members := to.askMembers(ctx)
-	r.noteFormat(state, members)
+	r.warnOfFormat(state, members)
 	if state.ArchivedCluster() != "" {
 		zk, err := to.Dial(ctx)
 		if err != nil {
@@ -113,9 +113,9 @@ func CheckHasNoBackups(data string) error {
 	return nil
 }
 
-// noteFormat reports if the backup uses data format 3, and the cluster has that format turned off. The restore does not
+// warnOfFormat reports if the backup uses data format 3, and the cluster has that format turned off. The restore does not
 // turn it on: that cannot be undone, so the operator must decide.
-func (r *Restore) noteFormat(state Loaded, members []*remote.Self) {
+func (r *Restore) warnOfFormat(state Loaded, members []*remote.Self) {
 	if state.Tree.Format3() && len(members) > 0 && members[0].Format == 0 {
 		r.Report(format3StaysOff)
 	}

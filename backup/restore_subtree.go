@@ -21,7 +21,7 @@ func (r *Restore) Subtree(ctx context.Context, state Loaded, to Target, root str
 		return nil, outlook, err
 	}
 	if state.Tree.Format3() { // otherwise the members need not be asked
-		r.noteFormat(state, to.askMembers(ctx))
+		r.warnOfFormat(state, to.askMembers(ctx))
 	}
 	saved, err := subtree.Save(state.Tree.ScanNodes, root)
 	if err != nil {

@@ -51,9 +51,9 @@ func (l *Loss) IsNone() bool { return l.onDisk().IsNone() }
 
 func (l *Loss) lost() string {
 	if l.LastAt.IsZero() {
-		return l.onDisk().Lost("")
+		return l.onDisk().Describe("")
 	}
-	return l.onDisk().Lost(FormatTime(l.LastAt))
+	return l.onDisk().Describe(FormatTime(l.LastAt))
 }
 
 func (l *Loss) onDisk() *disk.Loss {

@@ -118,9 +118,9 @@ func TestLossOfAnOlderCopyIsUnknown(t *testing.T) {
 	dir := t.TempDir()
 	d, _, _, _, err := disk.Open(disk.Options{FS: vfs.OS{}, Dir: dir, Server: 1, Incarnation: [16]byte{1}, SegmentBytes: 1 << 16})
 	require.NoError(t, err)
-	require.ErrorIs(t, d.Refuse("it had acknowledged more"), datadir.ErrRefused)
+	require.ErrorIs(t, d.MarkRefusedByCluster("it had acknowledged more"), datadir.ErrRefused)
 	require.NoError(t, d.Close(true))
 	_, loss, err := disk.Salvage(vfs.OS{}, dir)
 	require.NoError(t, err)
-	require.Equal(t, "unknown, because this directory is known to be an older copy", loss.Lost(""))
+	require.Equal(t, "unknown, because this directory is known to be an older copy", loss.Describe(""))
 }

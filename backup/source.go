@@ -17,12 +17,12 @@ type Source interface {
 	Load(context.Context) (Loaded, error)
 	// LoadAndClose is Load and Close, in the order that needs less memory.
 	LoadAndClose(context.Context) (Loaded, error)
-	// Confirm waits until a quorum has confirmed that Applied includes every write that was acknowledged before the call.
-	Confirm(context.Context) (Proof, error)
-	// KeepConfirming passes on a new proof at least once a second while a quorum answers, until the context ends.
-	KeepConfirming(context.Context, func(Proof))
-	// Stranded returns an error if the servers have a leader, but this Source gets nothing from them.
-	Stranded(context.Context) error
+	// AwaitCaughtUp waits until a quorum has confirmed that Applied includes every write that was acknowledged before the call.
+	AwaitCaughtUp(context.Context) (Proof, error)
+	// ReportCaughtUpPeriodically passes on a new proof at least once a second while a quorum answers, until the context ends.
+	ReportCaughtUpPeriodically(context.Context, func(Proof))
+	// WhyCannotCatchUp returns an error if the servers have a leader, but this Source gets nothing from them.
+	WhyCannotCatchUp(context.Context) error
 	Members() *pull.Members
 	// Done is closed if the Source fails. Close then returns why.
 	Done() <-chan struct{}
@@ -51,7 +51,7 @@ func (m *maker) startSource(ctx context.Context) (from Source, remove func(), er
 		}
 	})
 	_, isPulled := from.(*pulled)
-	m.keepsFiles = err == nil && !isPulled || vfs.LacksSpace(err)
+	m.keepsFiles = err == nil && !isPulled || vfs.IsDiskFull(err)
 	if err != nil {
 		remove()
 		return nil, nil, err

@@ -28,7 +28,7 @@ func snapshotBytes(znodes int, dataBytes int64) int64 {
 
 // explainSpace replaces the error of a full disk by one that says how much space the backup needs.
 func (m *maker) explainSpace(ctx context.Context, err error) error {
-	if !vfs.LacksSpace(err) {
+	if !vfs.IsDiskFull(err) {
 		return err
 	}
 	dir := m.Folder.dir

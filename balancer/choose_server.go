@@ -19,7 +19,7 @@ func (b *Balancer) choose(session int64, failed map[*backend]bool) *backend {
 	b.random.Shuffle(len(usable), func(i, j int) { usable[i], usable[j] = usable[j], usable[i] })
 	servers := make([]routes.Server, len(usable))
 	for i, s := range usable {
-		servers[i] = routes.Server{Number: s.id, Serving: true, Connections: s.load()}
+		servers[i] = routes.Server{ID: s.id, Serving: true, Connections: s.load()}
 	}
 	i := b.sessions.Choose(session, servers)
 	if i < 0 {

@@ -145,16 +145,16 @@ type moveCounts struct {
 	notKept     uint64 // connections whose server did not agree to make them movable
 }
 
-func (b *Balancer) noteMove(nc net.Conn, to *backend) {
+func (b *Balancer) reportMove(nc net.Conn, to *backend) {
 	b.mu.Lock()
 	b.counts.moves++
 	b.mu.Unlock()
 	b.log.Debug().Str("client", nc.RemoteAddr().String()).Uint32("server", to.id).Msg("client moved")
 }
 
-// noteStay records that a client can no longer move, and logs a warning now, without waiting for the client's server to
+// reportStay records that a client can no longer move, and logs a warning now, without waiting for the client's server to
 // fail. Each reason is logged at most once a minute. The caller holds b.mu.
-func (b *Balancer) noteStay(r *relay, why conntrack.Reason) {
+func (b *Balancer) reportStay(r *relay, why conntrack.Reason) {
 	// For these two reasons the connection is ending anyway, so no warning is needed.
 	if why == conntrack.SessionClosed || why == conntrack.ServerDecided {
 		return
@@ -166,7 +166,7 @@ func (b *Balancer) noteStay(r *relay, why conntrack.Reason) {
 	}
 }
 
-func (b *Balancer) noteDisconnect(nc net.Conn, why conntrack.Reason) {
+func (b *Balancer) reportDisconnect(nc net.Conn, why conntrack.Reason) {
 	if why == conntrack.SessionClosed {
 		return
 	}

@@ -68,7 +68,7 @@ func (b *Balancer) serveMovable(r *relay, s *backend, l *conntrack.Ledger) {
 			r, s, why = c.move(s)
 		}
 		if why != conntrack.None {
-			b.noteDisconnect(c.client, why)
+			b.reportDisconnect(c.client, why)
 		}
 		if why != conntrack.None || err != nil || r == nil {
 			return
@@ -267,7 +267,7 @@ func (c *mover) relayReplies(r *relay, s *backend) (conntrack.Reason, error) {
 		c.mu.Unlock()
 		c.progress.Signal()
 		if moved {
-			c.b.noteMove(c.client, s)
+			c.b.reportMove(c.client, s)
 		}
 		if mustSend {
 			c.b.goroutines.Go(c.sendAgain)
@@ -275,7 +275,7 @@ func (c *mover) relayReplies(r *relay, s *backend) (conntrack.Reason, error) {
 		if stays != reported {
 			reported = stays
 			c.b.mu.Lock()
-			c.b.noteStay(r, stays)
+			c.b.reportStay(r, stays)
 			c.b.mu.Unlock()
 		}
 		// Start the return to the first server only if this batch of replies is short, because the move cannot begin

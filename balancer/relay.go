@@ -347,7 +347,7 @@ func (b *Balancer) openLedger(r *relay, request wire.ConnectRequest, answer []by
 	r.movable = l != nil
 	if l == nil && r.session != 0 {
 		b.counts.notKept++
-		b.noteStay(r, conntrack.NotKept)
+		b.reportStay(r, conntrack.NotKept)
 	}
 	return l, forClient
 }

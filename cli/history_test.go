@@ -25,10 +25,10 @@ func writeLog(t *testing.T, transactions ...tree.Transaction) string {
 	l, _, err := wal.Open(vfs.OS{}, wal.Options{Dir: filepath.Join(data, "log"), SegmentBytes: 1 << 20, Create: true})
 	require.NoError(t, err)
 	add := func(z zxid.Zxid, kind record.Kind, body []byte) {
-		r, err := record.Decode(record.Append(nil, l.LastChain(), z, kind, body))
+		r, err := record.Decode(record.Append(nil, l.LastChainHash(), z, kind, body))
 		require.NoError(t, err)
 		require.NoError(t, l.Append([]record.Record{r}))
-		l.NoteCommitted(z)
+		l.SetCommitted(z)
 	}
 	add(zxid.New(1, 0), record.Epoch, nil)
 	for i := range transactions {

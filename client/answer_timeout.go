@@ -29,9 +29,9 @@ func (c *Client) replyDue(req *request) time.Time {
 	return req.began.Add(c.opt.AnswerTimeout)
 }
 
-// noteReplyPart restarts the timeout of all requests when a part of a long reply arrives. On a slow link, one large
+// restartReplyTimeout restarts the timeout of all requests when a part of a long reply arrives. On a slow link, one large
 // value can take longer than the timeout, and a retry would be no faster.
-func (c *Client) noteReplyPart() {
+func (c *Client) restartReplyTimeout() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lastReply = time.Now()

@@ -104,7 +104,7 @@ func (c *Client) connect(server string, timeout time.Duration) (*connection, err
 	conn.in.Reset(conn)
 	c.mu.Lock()
 	if conn.timeout < c.timeout {
-		c.lease.noteShorterTimeout()
+		c.lease.wakeOnShorterTimeout()
 	}
 	c.sessionID, c.password, c.timeout, c.readOnlySession = reply.SessionID, reply.Password, conn.timeout, reply.ReadOnly
 	c.extensionsAsked, c.extensionsKnown, c.extensions, c.pendingPings = false, false, 0, 0
@@ -252,7 +252,7 @@ func (c *Client) write(conn *connection, broken <-chan struct{}) {
 
 func (c *Client) read(conn *connection) error {
 	for {
-		body, err := readFrameInParts(conn.in, c.opt.ReplyBytesMax, c.noteReplyPart)
+		body, err := readFrameInParts(conn.in, c.opt.ReplyBytesMax, c.restartReplyTimeout)
 		if err != nil {
 			return err
 		}
@@ -319,7 +319,7 @@ func (c *Client) receive(body []byte) error {
 	defer c.mu.Unlock()
 	switch h.Xid {
 	case wire.XidPing:
-		c.watches.noteReply(h.Zxid)
+		c.watches.advanceToReply(h.Zxid)
 		c.pendingPings--
 		if c.pendingPings == 0 {
 			c.lease.record(c.pingSent, c.timeout)
@@ -353,7 +353,7 @@ func (c *Client) receive(body []byte) error {
 	// Only replies advance lastZxid. Several events may share a zxid, and a
 	// setWatches sent after the first of them must still deliver the others.
 	c.lastZxid = max(c.lastZxid, h.Zxid)
-	c.watches.noteReply(h.Zxid)
+	c.watches.advanceToReply(h.Zxid)
 	c.lease.record(req.sent, c.timeout)
 	if req.phase != phaseNew {
 		c.gotReply = true

@@ -37,8 +37,8 @@ func (l *lease) begin(sent time.Time, timeout time.Duration) {
 	l.until, l.exchanges = sent.Add(timeout), append(l.exchanges[:0], exchange{sent: sent})
 }
 
-// noteShorterTimeout wakes the goroutines that rely on the lease of an earlier connection.
-func (l *lease) noteShorterTimeout() {
+// wakeOnShorterTimeout wakes the goroutines that rely on the lease of an earlier connection.
+func (l *lease) wakeOnShorterTimeout() {
 	if l.shortened != nil {
 		close(l.shortened)
 		l.shortened = nil

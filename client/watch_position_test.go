@@ -40,7 +40,7 @@ func TestRepliesAndPingsAdvanceThePosition(t *testing.T) {
 
 func TestSeveralPacketsAskForNoReplay(t *testing.T) {
 	c := newWatchingClient()
-	c.watches.noteReply(20)
+	c.watches.advanceToReply(20)
 	for i := range 2 * setWatchesBytesMax / 1000 {
 		path := fmt.Sprintf("/%0999d", i)
 		c.watches.tables[watchData][path] = []*sink{newSink(path, 1)}

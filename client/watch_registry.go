@@ -148,7 +148,7 @@ func (r *registry) fire(e Event, serverPath string) {
 		}
 		delete(r.tables[k], serverPath)
 	}
-	r.noteEvent(e.Zxid)
+	r.advanceToEvent(e.Zxid)
 	for _, s := range r.tables[watchPersistent][serverPath] {
 		r.deliver(s, e)
 	}

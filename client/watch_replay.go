@@ -16,17 +16,17 @@ type position struct {
 	replaying bool
 }
 
-// noteReply advances the position to the zxid of a reply. That is safe, because a server sends the events of a
+// advanceToReply advances the position to the zxid of a reply. That is safe, because a server sends the events of a
 // transaction before any reply with that zxid.
-func (p *position) noteReply(zxid int64) {
+func (p *position) advanceToReply(zxid int64) {
 	if !p.renewing {
 		p.completeThrough = max(p.completeThrough, zxid)
 	}
 }
 
-// noteEvent advances the position to just before the zxid of an event, because more events of the same transaction may
+// advanceToEvent advances the position to just before the zxid of an event, because more events of the same transaction may
 // follow.
-func (p *position) noteEvent(zxid int64) {
+func (p *position) advanceToEvent(zxid int64) {
 	if !p.renewing || p.replaying {
 		p.completeThrough = max(p.completeThrough, zxid-1)
 	}

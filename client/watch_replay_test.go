@@ -21,7 +21,7 @@ func newWatchedRoot(eventsMax int) *watchedRoot {
 	w.replayed.replays = true
 	w.init(eventsMax)
 	w.tables[watchRecursive]["/"] = []*sink{w.replayed, w.plain}
-	w.noteReply(10)
+	w.advanceToReply(10)
 	return w
 }
 
@@ -91,14 +91,14 @@ func TestNoReplayIsRequestedUntilResync(t *testing.T) {
 		if since := w.reconnect(2); since != 0 {
 			t.Errorf("with two packets, the client asks for the events after %d", since)
 		}
-		w.noteReply(20)
+		w.advanceToReply(20)
 		w.created(21, "/a")
 		if since := w.reconnect(1); since != 0 {
 			t.Errorf("after a break between the packets, the client asks for the events after %d", since)
 		}
 		w.endRenewal(nil)
 		w.created(-1, "/b", "/b") // ZooKeeper 3.8 sends no zxids
-		w.noteReply(30)
+		w.advanceToReply(30)
 		if since := w.reconnect(1); since != 30 {
 			t.Errorf("after EventResync, the client asks for the events after %d, want 30", since)
 		}

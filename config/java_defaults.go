@@ -31,7 +31,7 @@ func (e *javaEnvironment) addDefaults(dir string, files []string) []string {
 // setting or turns off a required login, the original option still applies, with a warning. If the file is not a
 // readable shell script, the server still starts, because the file may be meant for systemd, which accepts another
 // syntax and reads it as root.
-func (e *javaEnvironment) evaluateServer() (all []property, skipped *shellscript.Place, evalErr *shellscript.Error) {
+func (e *javaEnvironment) evaluateServer() (all []property, skipped *shellscript.SourceLine, evalErr *shellscript.Error) {
 	if e.directory() != debianDirectory {
 		return e.evaluate(true)
 	}

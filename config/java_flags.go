@@ -186,7 +186,7 @@ func shownCommand(text string) string {
 }
 
 // evaluate returns the options and the first command that was not run, or why the settings cannot be evaluated.
-func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *shellscript.Place, evalErr *shellscript.Error) {
+func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *shellscript.SourceLine, evalErr *shellscript.Error) {
 	outcomes, err := e.outcomes(unsetIsEmpty)
 	if failed, ok := errors.AsType[*shellscript.Error](err); ok {
 		return nil, nil, failed
@@ -212,8 +212,8 @@ func (e *javaEnvironment) evaluate(unsetIsEmpty bool) (all []property, skipped *
 	return all, skipped, nil
 }
 
-func cannotEvaluate(cause *shellscript.Place) *shellscript.Error {
-	return &shellscript.Error{Place: *cause, Why: "ZooKeeper's settings depend on this, and this server cannot evaluate it"}
+func cannotEvaluate(cause *shellscript.SourceLine) *shellscript.Error {
+	return &shellscript.Error{SourceLine: *cause, Why: "ZooKeeper's settings depend on this, and this server cannot evaluate it"}
 }
 
 // directory returns where the shell files are.
@@ -269,7 +269,7 @@ func (l Launch) Variable(zoocfg, name string) (string, error) {
 			cause = o.PartsFrom(outcomes[0])
 		}
 		if cause != nil {
-			return "", &shellscript.Error{Place: *cause, Why: name + " depends on this line, and this server cannot evaluate it"}
+			return "", &shellscript.Error{SourceLine: *cause, Why: name + " depends on this line, and this server cannot evaluate it"}
 		}
 	}
 	return value, nil
@@ -329,7 +329,7 @@ func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalE
 // optionsOf returns the options in a variable, and in the files that they name.
 func (e *javaEnvironment) optionsOf(o *shellscript.Outcome, name string) (all []property, evalErr *shellscript.Error) {
 	variableError := func(err error) *shellscript.Error {
-		return &shellscript.Error{Place: shellscript.Place{File: "$" + name}, Why: err.Error(), Cause: err}
+		return &shellscript.Error{SourceLine: shellscript.SourceLine{File: "$" + name}, Why: err.Error(), Cause: err}
 	}
 	words := strings.Fields(o.Value(name))
 	if isJVMVariable(name) {

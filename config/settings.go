@@ -54,7 +54,7 @@ func parseLimit(text string) int64 {
 	}
 	number, shift, _ := strings.Cut(text, "<<")
 	n, err := strconv.ParseInt(number, 10, 64)
-	invariant.Hold(err == nil, "the limit %s of a setting: %v", text, err)
+	invariant.Assert(err == nil, "the limit %s of a setting: %v", text, err)
 	bits, _ := strconv.Atoi(shift) // 0 without a shift
 	return n << bits
 }

@@ -23,17 +23,17 @@ const (
 
 // Row is one server of the node table.
 type Row struct {
-	ID         uint32 // never 0; see Number
-	Host       string // IP address or host name
-	ServerPort uint16 // election
-	LeaderPort uint16 // replication
-	ClientPort uint16 // 0 if unknown
-	AdminPort  uint16 // 0 if unknown
-	Observer   bool
-	Weight     int // 1 by default
-	Group      int // 0 for none
-	Priority   int // 0 by default; not in Text, because a server uses only its own
-	Line       int // in the file
+	ID           uint32 // never 0; see Number
+	Host         string // IP address or host name
+	ElectionPort uint16 // election
+	LeaderPort   uint16 // replication
+	ClientPort   uint16 // 0 if unknown
+	AdminPort    uint16 // 0 if unknown
+	Observer     bool
+	Weight       int // 1 by default
+	Group        int // 0 for none
+	Priority     int // 0 by default; not in Text, because a server uses only its own
+	Line         int // in the file
 
 	isZero bool // the node table gives the server the number 0
 	valid  bool // parsing the row has found no problem
@@ -43,17 +43,17 @@ type Row struct {
 	securePort             uint16
 }
 
-// Number returns the server's number as the node table has it. That is ID, except for server 0, whose ID is
+// ConfiguredID returns the server's number as the node table has it. That is ID, except for server 0, whose ID is
 // wire.NumberOfZero.
-func (r *Row) Number() uint32 {
+func (r *Row) ConfiguredID() uint32 {
 	if r.isZero {
 		return 0
 	}
 	return r.ID
 }
 
-// ServerAddress returns the address for election messages.
-func (r *Row) ServerAddress() string { return r.address(r.ServerPort) }
+// ElectionAddress returns the address for election messages.
+func (r *Row) ElectionAddress() string { return r.address(r.ElectionPort) }
 
 // LeaderAddress returns where followers connect while this server leads.
 func (r *Row) LeaderAddress() string { return r.address(r.LeaderPort) }
@@ -80,13 +80,13 @@ func (r *Row) isUnspecified() bool { return wire.EnsembleAddress{Host: r.Host}.A
 
 // RowOf converts a ZooKeeper server line to a row. RowOf and Row.Server are the only conversions between the two types.
 func RowOf(s *wire.EnsembleServer) Row {
-	return Row{ID: s.Number, Host: s.Host, ServerPort: s.ElectionPort, LeaderPort: s.QuorumPort, Observer: s.Observer,
+	return Row{ID: s.Number, Host: s.Host, ElectionPort: s.ElectionPort, LeaderPort: s.QuorumPort, Observer: s.Observer,
 		ClientPort: s.ClientPort, clientHost: s.ClientHost, secureHost: s.SecureHost, securePort: s.SecurePort, Weight: 1, valid: true}
 }
 
 // Server returns the row as in ZooKeeper's server.N lines and /zookeeper/config.
 func (r *Row) Server() *wire.EnsembleServer {
-	s := &wire.EnsembleServer{Number: r.ID, Host: r.Host, QuorumPort: r.LeaderPort, ElectionPort: r.ServerPort, Observer: r.Observer}
+	s := &wire.EnsembleServer{Number: r.ID, Host: r.Host, QuorumPort: r.LeaderPort, ElectionPort: r.ElectionPort, Observer: r.Observer}
 	if r.ClientPort != 0 {
 		s.ClientHost, s.ClientPort = r.ClientHost(), r.ClientPort
 	}
@@ -127,7 +127,7 @@ func (t *Table) HasZero() bool {
 func (t *Table) Lines() []wire.EnsembleServer {
 	var lines []wire.EnsembleServer
 	for i := range t.Rows {
-		if r := &t.Rows[i]; r.ServerPort != 0 {
+		if r := &t.Rows[i]; r.ElectionPort != 0 {
 			line := r.Server()
 			line.ClientHost, line.SecureHost = r.clientHost, r.secureHost
 			lines = append(lines, *line)
@@ -164,7 +164,7 @@ func isAddress(host string) bool {
 func (t *Table) numbers() string {
 	var all []string
 	for _, r := range t.Rows {
-		all = append(all, strconv.Itoa(int(r.Number())))
+		all = append(all, strconv.Itoa(int(r.ConfiguredID())))
 	}
 	return strings.Join(all, ", ")
 }
@@ -252,7 +252,7 @@ func parseRow(name string, line int, fields []string, problems *Problems) Row {
 		case 1:
 			r.Host = parseHost(name, line, f, problems)
 		default:
-			*[]*uint16{&r.ServerPort, &r.LeaderPort, &r.ClientPort}[i-2] = parsePort(name, line, fields[i], what, problems)
+			*[]*uint16{&r.ElectionPort, &r.LeaderPort, &r.ClientPort}[i-2] = parsePort(name, line, fields[i], what, problems)
 		}
 	}
 	seen := map[string]bool{}
@@ -336,7 +336,7 @@ func (t *Table) checkVotes(voters []*Row, problems *Problems) {
 	for _, r := range voters {
 		equalVotes = equalVotes && r.Weight == voters[0].Weight && r.Group == 0
 		if len(*problems) == 0 && r.Group == 0 && slices.ContainsFunc(voters, func(o *Row) bool { return o.Group != 0 }) {
-			problems.add(t.Name, r.Line, fmt.Sprintf("server %d", r.Number()), "in no group, but other voters are",
+			problems.add(t.Name, r.Line, fmt.Sprintf("server %d", r.ConfiguredID()), "in no group, but other voters are",
 				"put all voters into groups, or none")
 		}
 	}
@@ -361,18 +361,18 @@ func (t *Table) check(problems *Problems) {
 			if before.isZero != r.isZero {
 				what += fmt.Sprintf(", because server 0 is server %d internally", wire.NumberOfZero)
 			}
-			problems.add(t.Name, r.Line, strconv.Itoa(int(r.Number())), what, "give every server its own number")
+			problems.add(t.Name, r.Line, strconv.Itoa(int(r.ConfiguredID())), what, "give every server its own number")
 		}
 		byID[r.ID] = r
 		if !r.Observer {
 			voters = append(voters, r)
 		}
-		if len(t.Rows) > 1 && r.valid && (r.ServerPort == 0 || r.LeaderPort == 0) {
+		if len(t.Rows) > 1 && r.valid && (r.ElectionPort == 0 || r.LeaderPort == 0) {
 			problems.add(t.Name, r.Line, r.written(),
 				"server_port or leader_port is missing, and other servers need both", "write both ports")
 		}
 		names := [...]string{"server_port", "leader_port", "client_port", "admin"}
-		for j, port := range [...]uint16{r.ServerPort, r.LeaderPort, r.ClientPort, r.AdminPort} {
+		for j, port := range [...]uint16{r.ElectionPort, r.LeaderPort, r.ClientPort, r.AdminPort} {
 			address := r.address(port)
 			here := fmt.Sprintf("%s on line %d", names[j], r.Line)
 			if before := used[address]; before != "" && port > 0 && r.Host != "" {

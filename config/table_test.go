@@ -34,7 +34,7 @@ func TestParseTable(t *testing.T) {
 	if err != nil || again.Hash() != got.Hash() || len(Differences(got, again)) != 0 {
 		t.Errorf("canonical text: got %v, differences %v", err, Differences(got, again))
 	}
-	if r := got.Row(4); r.ServerAddress() != "[::1]:5000" || r.LeaderAddress() != "[::1]:6000" || r.Line != 6 {
+	if r := got.Row(4); r.ElectionAddress() != "[::1]:5000" || r.LeaderAddress() != "[::1]:6000" || r.Line != 6 {
 		t.Errorf("row 4: got %+v", r)
 	}
 	if got.Row(5) != nil || len(got.Warnings) != 0 {
@@ -184,7 +184,7 @@ func TestServersExchangeNoNumberZero(t *testing.T) {
 	table, err := ParseTable("nodes", []byte("[0] a 1 2 3\n1 b 1 2 3"))
 	require.NoError(t, err)
 	require.True(t, table.HasZero())
-	require.Zero(t, table.Row(256).Number())
+	require.Zero(t, table.Row(256).ConfiguredID())
 	require.Equal(t, "1 b 1 2 3\n256 a 1 2 3\n", table.Text())
 	require.NoError(t, table.Compare(1, 256, table.Text()))
 }

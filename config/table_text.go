@@ -10,7 +10,7 @@ import (
 )
 
 // Text returns the canonical form of the table. ParseTable can parse it, and equal tables have the same text. Servers
-// exchange it, so it identifies each row by its internal ID rather than by Row.Number.
+// exchange it, so it identifies each row by its internal ID rather than by Row.ConfiguredID.
 func (t *Table) Text() string {
 	var b strings.Builder
 	for i := range t.Rows {
@@ -22,12 +22,12 @@ func (t *Table) Text() string {
 func (r *Row) text() string { return r.textWith(r.ID) }
 
 // written is like text, but with the server's number as the user wrote it. Use it in messages.
-func (r *Row) written() string { return r.textWith(r.Number()) }
+func (r *Row) written() string { return r.textWith(r.ConfiguredID()) }
 
 func (r *Row) textWith(number uint32) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d %s", number, r.Host)
-	for _, port := range [...]uint16{r.ServerPort, r.LeaderPort, r.ClientPort} {
+	for _, port := range [...]uint16{r.ElectionPort, r.LeaderPort, r.ClientPort} {
 		if port == 0 {
 			b.WriteString(" -")
 		} else {
@@ -83,7 +83,7 @@ func Differences(own, other *Table) []Problem {
 
 // line formats the parts of a row that servers compare, in the notation of a zoo.cfg.
 func (r *Row) line() string {
-	text := fmt.Sprintf("server.%d=%s:%d", r.ID, r.LeaderAddress(), r.ServerPort)
+	text := fmt.Sprintf("server.%d=%s:%d", r.ID, r.LeaderAddress(), r.ElectionPort)
 	if r.Observer {
 		text += ":observer"
 	}
@@ -106,8 +106,8 @@ func (t *Table) Changes(members []wire.EnsembleServer) []Problem {
 		at := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == r.ID })
 		if at < 0 {
 			differences.add(t.Name, r.Line, r.written(),
-				fmt.Sprintf("server %d is not a member of the cluster", r.Number()), fixToAdd)
-		} else if m := &members[at]; m.ElectionAddress() != r.ServerAddress() || m.QuorumAddress() != r.LeaderAddress() || m.Observer != r.Observer {
+				fmt.Sprintf("server %d is not a member of the cluster", r.ConfiguredID()), fixToAdd)
+		} else if m := &members[at]; m.ElectionAddress() != r.ElectionAddress() || m.QuorumAddress() != r.LeaderAddress() || m.Observer != r.Observer {
 			differences.add(t.Name, r.Line, r.written(), "the cluster has "+m.Line(),
 				"restart the servers with this table to change it")
 		}
@@ -150,7 +150,7 @@ func (e *OwnLineError) Apply(own *Row) { own.takeAddress(&e.theirs) }
 
 func (r *Row) takeAddress(from *Row) {
 	r.Host = from.Host
-	r.ServerPort = from.ServerPort
+	r.ElectionPort = from.ElectionPort
 	r.LeaderPort = from.LeaderPort
 	r.ClientPort = from.ClientPort
 }

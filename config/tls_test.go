@@ -83,10 +83,10 @@ func TestOneServerIsExposed(t *testing.T) {
 		address     string
 		want        string
 	}{
-		{Row{ID: 1, Host: "10.0.0.1", ServerPort: 7101}, false, "", "server 1 at 10.0.0.1"},
-		{Row{ID: 1, Host: "localhost", ServerPort: 7101}, true, "", "all addresses of this machine"},
-		{Row{ID: 1, Host: "localhost", ServerPort: 7101}, false, ":7201", ":7201"},
-		{Row{ID: 1, Host: "localhost", ServerPort: 7101}, false, "", ""},
+		{Row{ID: 1, Host: "10.0.0.1", ElectionPort: 7101}, false, "", "server 1 at 10.0.0.1"},
+		{Row{ID: 1, Host: "localhost", ElectionPort: 7101}, true, "", "all addresses of this machine"},
+		{Row{ID: 1, Host: "localhost", ElectionPort: 7101}, false, ":7201", ":7201"},
+		{Row{ID: 1, Host: "localhost", ElectionPort: 7101}, false, "", ""},
 		{Row{ID: 1, Host: "10.0.0.1"}, true, "", ""}, // it has no such ports
 	} {
 		c := Defaults()

@@ -38,7 +38,7 @@ func (c *Config) Validate(t *Table) Problems {
 			fmt.Sprintf("longer than max_session_timeout = %v", longest), "make it shorter")
 	}
 	for _, a := range []struct{ key, value, port string }{
-		{"client_address", c.ClientAddress, "2181"}, {"server_address", c.ServerAddress, "2181"},
+		{"client_address", c.ClientAddress, "2181"}, {"server_address", c.ElectionAddress, "2181"},
 		{"leader_address", c.LeaderAddress, "2181"}, {"http_address", c.HTTPAddress, "7000"},
 		{"admin.address", c.Admin.Address, "8080"}, {"tls.address", c.TLS.Address, "2281"},
 		{"http_tls.address", c.HTTPTLS.Address, "7443"}, {"admin_tls.address", c.AdminTLS.Address, "7443"},
@@ -86,7 +86,7 @@ func Networks(list []string) []netip.Prefix {
 	var out []netip.Prefix
 	for _, v := range list {
 		n, ok := parseNetwork(v)
-		invariant.Hold(ok, "%q is not a network", v)
+		invariant.Assert(ok, "%q is not a network", v)
 		out = append(out, n)
 	}
 	return out

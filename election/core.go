@@ -141,7 +141,7 @@ type Core struct {
 
 // New returns a Core for a server that has just started.
 func New(o Options) *Core {
-	invariant.Hold(o.Random != nil && o.Timing.Heartbeat > 0, "election: options of server %d are incomplete", o.Self)
+	invariant.Assert(o.Random != nil && o.Timing.Heartbeat > 0, "election: options of server %d are incomplete", o.Self)
 	return &Core{opt: o, peers: make(map[zxid.ServerID]*peer)}
 }
 

@@ -122,7 +122,7 @@ func nodeOptions(disk vfs.FS, dir, address string) node.Options {
 			MaxSessionMs: sessionMaxMs,
 			HistoryBytes: historyBytes,
 		},
-		Reaping:         replica.Reaping{Interval: reapIntervalMs},
+		Reaping:         replica.ReaperOptions{Interval: reapIntervalMs},
 		Settings:        tree.SettingExtendedTypes | tree.SettingEnforceQuota,
 		FourLetterWords: []string{"*"},
 		Operators: []netip.Prefix{

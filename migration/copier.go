@@ -177,7 +177,7 @@ func (c *Copier) Begin() error {
 
 // Load replaces the cluster's tree by the files of a stopped ZooKeeper, and lets the cluster take over. The argument
 // 'found' is the result of dir.Check.
-func (c *Copier) Load(dir *zkfiles.Directory, found *zkfiles.Found) error {
+func (c *Copier) Load(dir *zkfiles.Directory, found *zkfiles.LoadSummary) error {
 	if _, err := c.begin(); err != nil {
 		return err
 	}

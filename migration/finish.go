@@ -27,13 +27,13 @@ var (
 // show a migration that has not ended the ensemble, it returns an error and changes nothing, unless that attempt is
 // long over (see checkAbandoned). In all other cases in which the logs do not prove the ensemble's end, the operator
 // must have confirmed that it is stopped.
-func (c *Copier) Finish(dir *zkfiles.Directory, isStopped bool) (zkfiles.Found, error) {
+func (c *Copier) Finish(dir *zkfiles.Directory, isStopped bool) (zkfiles.LoadSummary, error) {
 	status, err := c.Status()
 	if err != nil {
-		return zkfiles.Found{}, err
+		return zkfiles.LoadSummary{}, err
 	}
 	if status.Phase != wire.MirrorFollowing {
-		return zkfiles.Found{}, errNotCopy
+		return zkfiles.LoadSummary{}, errNotCopy
 	}
 	if found, err := c.CheckFinish(dir, status.Zxid, isStopped); err != nil {
 		return found, err
@@ -46,19 +46,19 @@ func (c *Copier) Finish(dir *zkfiles.Directory, isStopped bool) (zkfiles.Found, 
 }
 
 // RehearseFinish is a dry run of Finish.
-func (c *Copier) RehearseFinish(dir *zkfiles.Directory, isStopped bool) (zkfiles.Found, error) {
+func (c *Copier) RehearseFinish(dir *zkfiles.Directory, isStopped bool) (zkfiles.LoadSummary, error) {
 	status, err := c.Status()
 	if err != nil {
-		return zkfiles.Found{}, err
+		return zkfiles.LoadSummary{}, err
 	}
 	if status.Phase != wire.MirrorFollowing {
-		return zkfiles.Found{}, fmt.Errorf("there is no migration to finish: %s", Describe(status))
+		return zkfiles.LoadSummary{}, fmt.Errorf("there is no migration to finish: %s", Describe(status))
 	}
 	return c.CheckFinish(dir, status.Zxid, isStopped)
 }
 
 // CheckFinish checks that the logs can complete a copy that ends with the given transaction.
-func (c *Copier) CheckFinish(dir *zkfiles.Directory, copied int64, isStopped bool) (zkfiles.Found, error) {
+func (c *Copier) CheckFinish(dir *zkfiles.Directory, copied int64, isStopped bool) (zkfiles.LoadSummary, error) {
 	found, err := dir.Replay(copied, zkfiles.Discard{})
 	if errors.Is(err, zkfiles.ErrMissing) {
 		err = fmt.Errorf("%w; use the dataLogDir, or the directory of another old server", err)
@@ -67,7 +67,7 @@ func (c *Copier) CheckFinish(dir *zkfiles.Directory, copied int64, isStopped boo
 		return found, err
 	}
 	var attempt fencing.Attempt
-	dir.Recent(copied, attempt.Note)
+	dir.ForEachRecentTransaction(copied, attempt.Note)
 	if attempt.Announced != 0 && attempt.Fenced == 0 {
 		if err := checkAbandoned(c.ctx, &attempt, copied); err != nil {
 			return found, fmt.Errorf("the log ends at transaction 0x%x: %w", found.Zxid, err)

@@ -23,7 +23,7 @@ type Files struct {
 // FileSurvey is what a reading of ZooKeeper's files has shown. Copier.Load imports its Directory and Found.
 type FileSurvey struct {
 	Directory *zkfiles.Directory
-	Found     zkfiles.Found
+	Found     zkfiles.LoadSummary
 	Demands   preflight.Demands
 	Warnings  []string // signs that the files lack writes
 }

@@ -107,7 +107,7 @@ func (im *ServerImport) Warnings(read Imported, limits Limits) []string {
 	warnings := limits.Warnings(im.counts.Demands)
 	if len(read.LowCounters) > 0 {
 		warnings = append(warnings, "the old server cannot show counters above 2147483647, so new sequential znodes may sort before "+
-			"the existing ones below "+zkfiles.Sample(read.LowCounters)+"; if their order matters, let the applications consume them first")
+			"the existing ones below "+zkfiles.DescribeFirstPaths(read.LowCounters)+"; if their order matters, let the applications consume them first")
 	}
 	return warnings
 }

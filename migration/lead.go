@@ -42,8 +42,8 @@ func ReadEnsemble(file string) ([]wire.EnsembleServer, error) {
 
 // Replica is a server in this process that follows a cluster.
 type Replica interface {
-	// Locked calls a function with the server's state, which does not change during the call.
-	Locked(func(*replica.State))
+	// WithStateLocked calls a function with the server's state, which does not change during the call.
+	WithStateLocked(func(*replica.State))
 }
 
 // errFollower is the error for a cluster that is still copying another one. The copied znodes keep the original's
@@ -77,7 +77,7 @@ func Lead(ctx context.Context, from Replica, leader *learner.Leader, guard func(
 
 // attach gives a leader the replica's tree, and every transaction that the replica applies from now on.
 func attach(leader *learner.Leader, from Replica) (err error) {
-	from.Locked(func(s *replica.State) {
+	from.WithStateLocked(func(s *replica.State) {
 		leader.Begin(int64(s.Zxid))
 		if s.Tree.Format3() {
 			leader.Log("warning: ZooKeeper gets all znodes, but lacks the writes of data format 3, which ClickHouse may need")
@@ -94,7 +94,7 @@ func attach(leader *learner.Leader, from Replica) (err error) {
 		}
 	})
 	leader.Copy = func(to io.Writer, joined func(int64)) (err error) {
-		from.Locked(func(s *replica.State) {
+		from.WithStateLocked(func(s *replica.State) {
 			_, err = zookeeper.WriteTree(to, s.Tree.ZooKeeperContents(s.Zxid, nil, nil))
 			joined(int64(s.Zxid))
 		})

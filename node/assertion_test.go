@@ -23,9 +23,9 @@ func TestBrokenInvariantEndsProcess(t *testing.T) {
 	t.Parallel()
 	const where = "ZABKEEPER_TEST_ASSERTION"
 	fail := map[string]func(*Node){
-		"event loop": func(n *Node) { n.engine.Do(func(*replica.Replica) { panic("an invariant does not hold") }) },
+		"event loop": func(n *Node) { n.engine.RunInLoop(func(*replica.Replica) { panic("an invariant does not hold") }) },
 		"event loop, with the state locked": func(n *Node) {
-			n.engine.Do(func(*replica.Replica) {
+			n.engine.RunInLoop(func(*replica.Replica) {
 				n.state.Lock()
 				defer n.state.Unlock()
 				panic("an invariant does not hold")

@@ -14,17 +14,17 @@ func (n *Node) measureAuditLog(space func(string) diskspace.Space) diskspace.Aud
 		file = diskspace.AuditFile{Bytes: info.Size(), Disk: space(path)}
 	}
 	n.auditFile.Store(&file)
-	n.disk.Room().NoteAudit(file)
+	n.disk.SpaceGauge().RequestPurgeForAuditLog(file)
 	return file
 }
 
-// guardAuditLog keeps the audit log from taking the last space of the data's disk.
-func (n *Node) guardAuditLog(space func(string) diskspace.Space) {
-	n.opt.AuditLog.YieldWhen(func() bool {
+// limitAuditLogSpace keeps the audit log from taking the last space of the data's disk.
+func (n *Node) limitAuditLogSpace(space func(string) diskspace.Space) {
+	n.opt.AuditLog.DropEntriesWhen(func() bool {
 		n.state.RLock()
 		treeBytes := n.state.Current().Tree.Bytes()
 		n.state.RUnlock()
-		return n.disk.Room().AuditMustYield(n.measureAuditLog(space), treeBytes)
+		return n.disk.SpaceGauge().AuditLogMustDropEntries(n.measureAuditLog(space), treeBytes)
 	})
 }
 
@@ -34,7 +34,7 @@ func (n *Node) auditStatus() diskspace.AuditStatus {
 	if log == nil {
 		return diskspace.AuditStatus{}
 	}
-	status := diskspace.AuditStatus{Path: log.Path(), Lost: log.Lost()}
+	status := diskspace.AuditStatus{Path: log.Path(), Lost: log.LostEntries()}
 	if file := n.auditFile.Load(); file != nil {
 		status.AuditFile = *file
 	}

@@ -21,8 +21,8 @@ const (
 	socketBytesMax = 2 << 20
 )
 
-// socketBytes returns the limit for each buffer of a client's socket. 0 means that the kernel decides.
-func socketBytes(memory resources.MemoryLimit) int {
+// socketBufferLimit returns the limit for each buffer of a client's socket. 0 means that the kernel decides.
+func socketBufferLimit(memory resources.MemoryLimit) int {
 	// Use the lower of the two limits. An operator who lowers GOMEMLIMIT then gets smaller buffers, which leaves memory
 	// for more clients.
 	bytes := min(memory.Bytes, memory.WithSockets) / socketShare
@@ -32,10 +32,10 @@ func socketBytes(memory resources.MemoryLimit) int {
 	return int(max(bytes, socketBytesMin))
 }
 
-// limitSockets limits the buffers of the clients' sockets if the cgroup counts them as this server's memory. Requests
+// limitSocketBuffers limits the buffers of the clients' sockets if the cgroup counts them as this server's memory. Requests
 // that the server does not read yet then stay in the clients.
-func (n *Node) limitSockets(memory resources.MemoryLimit) {
-	bytes := socketBytes(memory)
+func (n *Node) limitSocketBuffers(memory resources.MemoryLimit) {
+	bytes := socketBufferLimit(memory)
 	for _, l := range []*socket.Listener{n.ports.clients, n.ports.secured} {
 		if l == nil || bytes == 0 {
 			continue
@@ -54,11 +54,11 @@ func (n *Node) limitSockets(memory resources.MemoryLimit) {
 // softLimitInterval is how often the tree is compared with memory.high.
 const softLimitInterval = 5 * time.Second
 
-// watchSoftLimit warns whenever the tree becomes too large for the cgroup's memory.high. The tree's default memory
-// limit does not keep it from growing that large. watchSoftLimit returns when the server stops.
-func (n *Node) watchSoftLimit(memory resources.MemoryLimit) {
-	fits := withoutOverhead(memory.Bytes)
-	if !n.startsAlone() {
+// watchCgroupMemoryHigh warns whenever the tree becomes too large for the cgroup's memory.high. The tree's default memory
+// limit does not keep it from growing that large. watchCgroupMemoryHigh returns when the server stops.
+func (n *Node) watchCgroupMemoryHigh(memory resources.MemoryLimit) {
+	fits := memoryAfterOverhead(memory.Bytes)
+	if !n.startsStandalone() {
 		fits /= 2
 	}
 	warned := false

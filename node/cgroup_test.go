@@ -16,9 +16,9 @@ import (
 
 func TestSocketBuffersFollowTheControlGroup(t *testing.T) {
 	for mib, kib := range map[int64]int{0: 0, 128: 64, 512: 128, 2048: 512, 8192: 0} {
-		require.Equal(t, kib<<10, socketBytes(resources.MemoryLimit{Bytes: 16 << 30, WithSockets: mib << 20}), "%d MiB", mib)
+		require.Equal(t, kib<<10, socketBufferLimit(resources.MemoryLimit{Bytes: 16 << 30, WithSockets: mib << 20}), "%d MiB", mib)
 	}
-	require.Equal(t, 128<<10, socketBytes(resources.MemoryLimit{Bytes: 512 << 20, WithSockets: 8 << 30}), "with GOMEMLIMIT")
+	require.Equal(t, 128<<10, socketBufferLimit(resources.MemoryLimit{Bytes: 512 << 20, WithSockets: 8 << 30}), "with GOMEMLIMIT")
 }
 
 func TestWarningOfATreeTooLargeForTheSoftLimit(t *testing.T) {
@@ -32,7 +32,7 @@ func TestWarningOfATreeTooLargeForTheSoftLimit(t *testing.T) {
 		n := &Node{log: zerolog.New(&log), state: state.New(current), stop: make(chan struct{})}
 		n.opt.Members = make([]engine.Member, test.members)
 		close(n.stop)
-		n.watchSoftLimit(resources.MemoryLimit{Bytes: test.trees * current.Tree.Bytes()})
+		n.watchCgroupMemoryHigh(resources.MemoryLimit{Bytes: test.trees * current.Tree.Bytes()})
 		require.Equal(t, test.warns, strings.Contains(log.String(), "too large for memory.high"), "%+v", test)
 	}
 }

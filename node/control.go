@@ -9,22 +9,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Expire asks the leader to end a session, as if it had timed out. The request is lost if there is no leader.
-func (n *Node) Expire(session uint64) {
+// ExpireSession asks the leader to end a session, as if it had timed out. The request is lost if there is no leader.
+func (n *Node) ExpireSession(session uint64) {
 	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Origin: n.opt.ID, Session: session})
-	n.engine.Do(func(r *replica.Replica) { r.Submit(txn) })
+	n.engine.RunInLoop(func(r *replica.Replica) { r.Submit(txn) })
 }
 
-// Leads reports whether this server is the leader or a standalone server.
-func (n *Node) Leads() bool { return role.Role(n.engine.Role().Mode).Leads() }
+// IsLeader reports whether this server is the leader or a standalone server.
+func (n *Node) IsLeader() bool { return role.Role(n.engine.Role().Mode).Leads() }
 
-// NameGuests lets the servers with these lines follow this one, so that they can catch up before they become members.
-func (n *Node) NameGuests(future []wire.EnsembleServer) {
+// AllowFutureMembers lets the servers with these lines follow this one, so that they can catch up before they become members.
+func (n *Node) AllowFutureMembers(future []wire.EnsembleServer) {
 	var members []zab.Member
 	for _, s := range future {
 		members = append(members, zab.Member{ID: zxid.ServerID(s.Number), Address: s.String()})
 	}
-	n.engine.NameGuests(members)
+	n.engine.AllowFutureMembers(members)
 }
 
 // SetBackupToken lets commands such as 'backup create' follow this server if they have this token. It needs no invitation.

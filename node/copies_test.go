@@ -34,7 +34,7 @@ func TestRolledBackVolume(t *testing.T) {
 	for range 2 { // as if the copy had been made during that run
 		dir, err := datadir.Open(c.opts[i].WithDefaults().FS, older, datadir.Options{ServerID: c.opts[i].ID})
 		if err == nil {
-			_, err = dir.Boot()
+			_, err = dir.IncrementBootCount()
 			err = errors.Join(err, dir.Close())
 		}
 		require.NoError(t, err)

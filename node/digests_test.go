@@ -18,8 +18,8 @@ func TestServerReportsThatItsTreeDiffers(t *testing.T) {
 	c.awaitServing()
 	odd := c.nodes[0]
 	set := tree.Transaction{Op: tree.OpSetData, Body: (&wire.SetDataRequest{Path: []byte("/"), Version: -1}).Append(nil)}
-	odd.engine.Do(func(*replica.Replica) {
-		odd.Locked(func(s *replica.State) { s.Tree.Apply(s.Zxid, &set, nil, nil, new(tree.Result)) })
+	odd.engine.RunInLoop(func(*replica.Replica) {
+		odd.WithStateLocked(func(s *replica.State) { s.Tree.Apply(s.Zxid, &set, nil, nil, new(tree.Result)) })
 	})
 	processes.Eventually(t, "the server says that it differs", func() bool {
 		return strings.Contains(odd.word("self"), "server 1 differs from the majority (servers 2, 3)")

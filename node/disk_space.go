@@ -17,17 +17,17 @@ const (
 
 // diskSpaceOptions says what the server does about a small disk. Call it before the limit of the tree gets its default.
 func (o *Options) diskSpaceOptions() diskspace.Options {
-	if !o.WatchDisk || o.Helper {
+	if !o.WatchDisk || o.Transient {
 		return diskspace.Options{}
 	}
 	spaceOptions := diskspace.Options{Space: o.diskSpace, Unlimited: o.TreeBytesMax != 0, WindowBytes: zab.DefaultWindowBytes}
 	if spaceOptions.Space == nil {
-		spaceOptions.Space = spaceOf
+		spaceOptions.Space = diskSpaceOf
 	}
 	return spaceOptions
 }
 
-func spaceOf(path string) diskspace.Space {
+func diskSpaceOf(path string) diskspace.Space {
 	device := resources.Device(path)
 	if device == 0 {
 		return diskspace.Space{} // on Windows, the figures could not tell whether two directories share a disk
@@ -36,19 +36,19 @@ func spaceOf(path string) diskspace.Space {
 	return diskspace.Space{Free: free, Size: size, Device: device}
 }
 
-// watchSpace measures the server's usable space and its audit log until the server stops.
-func (n *Node) watchSpace(space func(string) diskspace.Space) {
+// watchDiskSpace measures the server's usable space and its audit log until the server stops.
+func (n *Node) watchDiskSpace(space func(string) diskspace.Space) {
 	for {
 		if n.opt.AuditLog != nil {
 			n.measureAuditLog(space)
 		}
 		pause := measureDiskEvery
-		if n.disk.Room().IsTight() {
+		if n.disk.SpaceGauge().IsLowOnSpace() {
 			pause = measureTightDiskEvery
 		}
 		if !wait.For(pause, n.stop) {
 			return
 		}
-		n.disk.MeasureRoom()
+		n.disk.MeasureFreeSpace()
 	}
 }

@@ -44,7 +44,7 @@ func leakUntilRefused(t *testing.T, session *client.Client, prefix string) error
 func (c *cluster) awaitDiskLimit(t *testing.T) {
 	t.Helper()
 	for _, n := range c.nodes {
-		require.Eventually(t, func() bool { return n.state.DiskLimit().Fill(1<<20) > 0 }, time.Minute, time.Millisecond)
+		require.Eventually(t, func() bool { return n.state.DiskLimit().UsedFraction(1<<20) > 0 }, time.Minute, time.Millisecond)
 	}
 }
 
@@ -126,13 +126,13 @@ func TestTheAuditLogYieldsToTheData(t *testing.T) {
 	c.awaitServing()
 	awaitAnswer(t, c.nodes[0], "self", `"audit_log_large"`)
 	require.Contains(t, c.nodes[0].word("self"), "audit.log has 1 MiB")
-	require.Zero(t, log.Lost())
+	require.Zero(t, log.LostEntries())
 
 	free.Store(500 << 10)
 	session := c.dialServer(0)
 	require.Eventually(t, func() bool {
 		_, err := session.Set(t.Context(), "/", nil, client.AnyVersion)
-		return err == nil && log.Lost() > 0
+		return err == nil && log.LostEntries() > 0
 	}, time.Minute, 20*time.Millisecond)
 	require.NotContains(t, c.nodes[0].word("mntr"), "zk_audit_entries_lost\t0\n")
 }

@@ -16,11 +16,11 @@ func TestDrainedLeaderReportsItsState(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
 	c.awaitServing()
-	n := c.nodes[max(0, slices.IndexFunc(c.nodes, (*Node).Leads))]
+	n := c.nodes[max(0, slices.IndexFunc(c.nodes, (*Node).IsLeader))]
 	// The loser of a split election stands back for a while (rule failed-leader-waits).
 	processes.Eventually(t, "the others could lead", func() bool {
 		could := make(chan bool, 1)
-		n.engine.Do(func(r *replica.Replica) { could <- r.Election().RoomElsewhere() })
+		n.engine.RunInLoop(func(r *replica.Replica) { could <- r.Election().RoomElsewhere() })
 		return <-could
 	})
 	n.Drain()
@@ -34,6 +34,6 @@ func TestDrainedLeaderReportsItsState(t *testing.T) {
 		t.Errorf("isro: %s; srvr: %s", isro, srvr)
 	}
 	processes.Eventually(t, "another server leads", func() bool {
-		return slices.ContainsFunc(c.nodes, func(o *Node) bool { return o != n && o.Leads() && o.Serving() })
+		return slices.ContainsFunc(c.nodes, func(o *Node) bool { return o != n && o.IsLeader() && o.Serving() })
 	})
 }

@@ -7,16 +7,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/peer"
 )
 
-// greet is peer.Options.Greet. The engine decides, unless the program that runs this server objects.
-func (n *Node) greet(h *peer.Hello) (replace bool, err error) {
+// checkPeerHello is peer.Options.CheckHello. The engine decides, unless the program that runs this server objects.
+func (n *Node) checkPeerHello(h *peer.Hello) (replace bool, err error) {
 	if n.opt.CheckHello != nil {
 		if err := n.opt.CheckHello(h); err != nil {
 			return false, err
 		}
 	}
-	replace, err = n.engine.Greet(h)
+	replace, err = n.engine.CheckHello(h)
 	isEmpty := n.disk.Identity().ClusterID == [16]byte{}
-	if err != nil || !isEmpty || !isLeader(h) {
+	if err != nil || !isEmpty || !isHelloFromLeader(h) {
 		return replace, err
 	}
 	if h.Cluster != [16]byte{} && !n.opt.Realms.MayJoin(h.Realms) {
@@ -25,5 +25,5 @@ func (n *Node) greet(h *peer.Hello) (replace bool, err error) {
 	return replace, n.opt.Guard.Inherit(h.Protections)
 }
 
-// isLeader reports whether a hello is the reply of the server that this one is about to follow.
-func isLeader(h *peer.Hello) bool { return h.Dialled && h.ServerAddress == "" }
+// isHelloFromLeader reports whether a hello is the reply of the server that this one is about to follow.
+func isHelloFromLeader(h *peer.Hello) bool { return h.Dialled && h.ElectionAddress == "" }

@@ -7,7 +7,7 @@ import "github.com/zabkeeper/zabkeeper/internal/system/resources"
 // keeps the default limits").
 func (n *Node) raiseLimitForLargeTree() {
 	bytes := n.state.Current().Tree.Bytes()
-	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, sharedMemory(resources.Memory()))
+	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, memoryForDefaultLimits(resources.Memory()))
 	if limit <= n.opt.TreeBytesMax {
 		return
 	}
@@ -17,14 +17,14 @@ func (n *Node) raiseLimitForLargeTree() {
 			"above all when it needs a snapshot from the leader: add memory, or delete znodes")
 }
 
-// limitForLargeTree returns the limit for a server that has opened a tree of this size. If the tree exceeds treeShare
-// by no more than an eighth, the limit is just treeShare. Without that tolerance, a client that leaks znodes would get
+// limitForLargeTree returns the limit for a server that has opened a tree of this size. If the tree exceeds defaultTreeLimit
+// by no more than an eighth, the limit is just defaultTreeLimit. Without that tolerance, a client that leaks znodes would get
 // a higher limit at every restart.
 func limitForLargeTree(bytes, defaultLimit, memory int64) int64 {
 	if bytes <= defaultLimit {
 		return defaultLimit
 	}
-	share := treeShare(memory)
+	share := defaultTreeLimit(memory)
 	if bytes <= share+share/8 {
 		return share
 	}

@@ -23,7 +23,7 @@ func TestServerStopsAtAWriteOfALaterVersion(t *testing.T) {
 		c.nodes[0] = nil
 		require.ErrorContains(t, n.Close(), want)
 	}
-	c.nodes[0].engine.Do(func(r *replica.Replica) { r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: 99})) })
+	c.nodes[0].engine.RunInLoop(func(r *replica.Replica) { r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: 99})) })
 	awaitStop()
 
 	c.start(0) // a restart does not get past it

@@ -48,18 +48,18 @@ func (n *Node) limitMemory(memory resources.MemoryLimit) {
 			"if it has less, " + advice)
 	}
 	o := &n.opt.Limits
-	n.limitHistory(&o.HistoryBytes, "watch events", "watch_history_bytes", memory)
-	n.limitHistory(&o.ResultHistoryBytes, "results", "result_history_bytes", memory)
-	setDefaultLimits(o, memory, n.startsAlone())
+	n.limitHistoryBytes(&o.HistoryBytes, "watch events", "watch_history_bytes", memory)
+	n.limitHistoryBytes(&o.ResultHistoryBytes, "results", "result_history_bytes", memory)
+	setDefaultLimits(o, memory, n.startsStandalone())
 	n.log.Info().Int64("memory_mb", memory.Bytes>>20).Str("source", memory.Source).
 		Int64("tree_mb", o.TreeBytesMax>>20).Int64("watches_mb", o.WatchesBytesMax>>20).
 		Int64("sessions_mb", o.SessionsBytesMax>>20).Int64("unread_mb", o.UnreadBytesMax>>20).
 		Func(startlog.Routine).Msg("the memory of this machine or container (GOMEMLIMIT) decides the default limits")
 }
 
-func (n *Node) startsAlone() bool { return len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0 }
+func (n *Node) startsStandalone() bool { return len(n.opt.Members) <= 1 && n.opt.Joining.ID == 0 }
 
-func (n *Node) limitHistory(bytes *int64, of, setting string, memory resources.MemoryLimit) {
+func (n *Node) limitHistoryBytes(bytes *int64, of, setting string, memory resources.MemoryLimit) {
 	if limit := memory.Bytes / historyShare; *bytes > limit {
 		n.log.Info().Int64("bytes", limit).Int64(setting, *bytes).
 			Msg("the history of " + of + " is smaller than its setting, because it may take only a sixteenth of the memory")
@@ -72,14 +72,14 @@ func (n *Node) limitHistory(bytes *int64, of, setting string, memory resources.M
 // The two trees may fill that memory, because the follower has no clients at that time. A server that is alone never
 // installs a snapshot, so its tree may be larger.
 func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone bool) {
-	shared := sharedMemory(memory)
+	shared := memoryForDefaultLimits(memory)
 	switch {
 	case alone:
-		setDefault(&o.TreeBytesMax, treeShare(shared))
+		setDefault(&o.TreeBytesMax, defaultTreeLimit(shared))
 	case memory.CountsGaps():
-		setDefault(&o.TreeBytesMax, min(treeShare(shared), max(shared-overheadWithGaps, shared/2)/2))
+		setDefault(&o.TreeBytesMax, min(defaultTreeLimit(shared), max(shared-overheadWithGaps, shared/2)/2))
 	default:
-		setDefault(&o.TreeBytesMax, withoutOverhead(shared)/2)
+		setDefault(&o.TreeBytesMax, memoryAfterOverhead(shared)/2)
 	}
 	setDefault(&o.WatchesBytesMax, shared/8)
 	setDefault(&o.SessionsBytesMax, shared/8)
@@ -89,24 +89,24 @@ func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone boo
 	setDefault(&o.WriteBytesMax, max((memory.Bytes-2*overheadBytes)/64, writeBytesMin))
 	// A request that is being received has only one copy, but a slow client holds that memory for long.
 	setDefault(&o.IntakeBytesMax, memory.Bytes/16)
-	setDefault(&o.RoomBytes, withoutOverhead(memory.Bytes))
+	setDefault(&o.TotalMemoryBytes, memoryAfterOverhead(memory.Bytes))
 }
 
-// treeShare returns the default limit of the tree where there is enough memory; setDefaultLimits lowers it if two such
+// defaultTreeLimit returns the default limit of the tree where there is enough memory; setDefaultLimits lowers it if two such
 // trees would leave too little for the overhead.
-func treeShare(memory int64) int64 { return memory / 8 * 3 }
+func defaultTreeLimit(memory int64) int64 { return memory / 8 * 3 }
 
-// withoutOverhead returns how much memory the state may take. The overhead is overheadBytes, but at least 1/4 and at
+// memoryAfterOverhead returns how much memory the state may take. The overhead is overheadBytes, but at least 1/4 and at
 // most 3/8 of the memory.
-func withoutOverhead(memory int64) int64 {
+func memoryAfterOverhead(memory int64) int64 {
 	overhead := min(max(memory/4, overheadBytes), memory/8*3)
 	return memory - overhead
 }
 
-// sharedMemory returns the amount of memory from which the default limits are computed. If the process has a cgroup's
+// memoryForDefaultLimits returns the amount of memory from which the default limits are computed. If the process has a cgroup's
 // soft limit (memory.high), the result also includes what the process may use beyond that limit before the OOM killer
 // ends it, up to twice the limit in all. Exceeding a soft limit can nearly stop a server. But existing trees rely on
-// these defaults, so watchSoftLimit only warns.
-func sharedMemory(memory resources.MemoryLimit) int64 {
+// these defaults, so watchCgroupMemoryHigh only warns.
+func memoryForDefaultLimits(memory resources.MemoryLimit) int64 {
 	return memory.Bytes + min(memory.Tolerated, memory.Bytes)
 }

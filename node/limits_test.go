@@ -83,7 +83,7 @@ func TestTLSSessionsUseTheEstimatedMemory(t *testing.T) {
 	c := newCluster(t, 1, func(o *Options) {
 		o.TLS = TLS{Config: certs.Server(), Address: "127.0.0.1:0"}
 		o.ClientsPerHost = 3 * sessions
-		o.RoomBytes = 1 // so that all buffers count
+		o.TotalMemoryBytes = 1 // so that all buffers count
 		o.Log = zerolog.Nop()
 	})
 	c.awaitServing()
@@ -103,7 +103,7 @@ func TestTLSSessionsUseTheEstimatedMemory(t *testing.T) {
 		require.NoError(t, err)
 		return nc.(interface{ NetConn() net.Conn }).NetConn()
 	}
-	counted := func() int64 { return n.clients.Memory()[usage.Sessions].Bytes }
+	counted := func() int64 { return n.clients.MemoryUsage()[usage.Sessions].Bytes }
 	for _, requestBytes := range []int{10, 200_000} {
 		liveBefore, countedBefore := liveBytes(), counted()
 		for range sessions {

@@ -9,9 +9,9 @@ import (
 // A log line names at most lockedPerLine znodes, and at most lockedLinesMax lines are written.
 const lockedPerLine, lockedLinesMax = 100, 100
 
-// logLockedNodes logs the znodes whose ACL allows nothing. Data from a takeover may lack the ACL of znodes that were created while
+// logZnodesWithEmptyACL logs the znodes whose ACL allows nothing. Data from a takeover may lack the ACL of znodes that were created while
 // ZooKeeper wrote its last snapshot.
-func logLockedNodes(t *tree.Tree, log zerolog.Logger) {
+func logZnodesWithEmptyACL(t *tree.Tree, log zerolog.Logger) {
 	var paths []string
 	count := 0
 	for path := range t.LockedNodes {

@@ -20,7 +20,7 @@ func TestNodesWithPlaceholderACLAreLogged(t *testing.T) {
 		require.NoError(t, l.Node(&wire.MirrorNode{Path: []byte(path), ACL: list}))
 	}
 	var log bytes.Buffer
-	if logLockedNodes(l.Tree(), zerolog.New(&log)); !strings.Contains(log.String(), `"znodes":["/lost"],"total":1`) {
+	if logZnodesWithEmptyACL(l.Tree(), zerolog.New(&log)); !strings.Contains(log.String(), `"znodes":["/lost"],"total":1`) {
 		t.Errorf("got %s", &log)
 	}
 }

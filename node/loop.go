@@ -48,7 +48,7 @@ func (l *loop) run(stop <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open = false
-	l.engine.Finish()
+	l.engine.FinishDiskWork()
 }
 
 // step makes one step and reports whether another should follow at once. It releases the lock even if the
@@ -72,13 +72,13 @@ func (l *loop) advance() (again bool) {
 	if next.State == worker.Again {
 		return true
 	}
-	l.wakeBy(next.At)
+	l.scheduleWakeUp(next.At)
 	return false
 }
 
-// wakeBy makes sure that the loop's goroutine steps at the given time or before it. An alarm that is set for an earlier
+// scheduleWakeUp makes sure that the loop's goroutine steps at the given time or before it. An alarm that is set for an earlier
 // time stays, so that a busy server does not set it at every step. mu is held.
-func (l *loop) wakeBy(at time.Duration) {
+func (l *loop) scheduleWakeUp(at time.Duration) {
 	now := l.host.Now()
 	if now < l.alarmAt && l.alarmAt <= at {
 		return
@@ -90,7 +90,7 @@ func (l *loop) wakeBy(at time.Duration) {
 // wake makes the engine run another step. The calling goroutine runs the step itself if three conditions hold: the
 // argument is true, the lock is free, and the load is low. In all other cases, the loop's goroutine runs it.
 func (l *loop) wake(now bool) {
-	if !now || l.engine.Busy() || !l.mu.TryLock() {
+	if !now || l.engine.IsBusy() || !l.mu.TryLock() {
 		l.signalLoop()
 		return
 	}

@@ -11,11 +11,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// newTop returns the server behind 'zabkeeper top', which reports on clients to operators. It may be used once the transport
+// newTopServer returns the server behind 'zabkeeper top', which reports on clients to operators. It may be used once the transport
 // has started.
-func (n *Node) newTop() *topserver.Server {
+func (n *Node) newTopServer() *topserver.Server {
 	ask := func(ctx context.Context, to zxid.ServerID, question []byte) ([]byte, error) {
-		return n.transport.Ask(ctx, to, question)
+		return n.transport.Request(ctx, to, question)
 	}
 	return topserver.NewServer(topserver.Options{
 		ID:      n.opt.ID,
@@ -23,7 +23,7 @@ func (n *Node) newTop() *topserver.Server {
 		State:   n.state,
 		Clients: n.clients,
 		Ask:     ask,
-		Command: func(c *clients.Conn, line string) string { return n.monitor.Operate(c, line) },
+		Command: func(c *clients.Conn, line string) string { return n.monitor.RunAdminCommand(c, line) },
 		InForce: n.opt.InForce,
 		Log:     n.log,
 	})
@@ -32,8 +32,8 @@ func (n *Node) newTop() *topserver.Server {
 // Sessions returns what this server knows about sessions, for the web page.
 func (n *Node) Sessions() top.Sessions { return n.top }
 
-// untilStopped calls f with a context that ends when the server stops.
-func (n *Node) untilStopped(f func(context.Context)) {
+// runUntilStopped calls f with a context that ends when the server stops.
+func (n *Node) runUntilStopped(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
@@ -50,19 +50,19 @@ func (n *Node) untilStopped(f func(context.Context)) {
 // clients, so they need no TLS where only some clients do.
 var healthWords = []string{"ruok", "srvr", "isro", "mntr", "self", "roll"}
 
-// answerWord answers a four-letter word; see clients.Options.Word. A complete "oper" request for top, which may contain a
+// answerFourLetterWord answers a four-letter word; see clients.Options.Word. A complete "oper" request for top, which may contain a
 // login, goes to n.top. The monitor answers everything else.
-func (n *Node) answerWord(c *clients.Conn, word string, rest []byte) (reply string, more int) {
+func (n *Node) answerFourLetterWord(c *clients.Conn, word string, rest []byte) (reply string, more int) {
 	if word != "oper" && !slices.Contains(healthWords, word) { // oper has refusals of its own
-		if refusal := c.MayNotConnect(); refusal != nil {
+		if refusal := c.ConnectRefusal(); refusal != nil {
 			return "refused: " + refusal.Cause + "\n", 0
 		}
 	}
 	request, isTop := bytes.CutPrefix(rest, []byte(" "+top.Command+" "))
 	request, _, complete := bytes.Cut(request, []byte("\n"))
 	if word != "oper" || !isTop || !complete {
-		return n.monitor.Word(c, word, rest)
+		return n.monitor.AnswerFourLetterWord(c, word, rest)
 	}
-	n.untilStopped(func(ctx context.Context) { reply = n.top.Operate(ctx, c, string(request)) })
+	n.runUntilStopped(func(ctx context.Context) { reply = n.top.HandleAdminRequest(ctx, c, string(request)) })
 	return reply, 0
 }

@@ -19,7 +19,7 @@ func TestServerWithoutATableKeepsItsPorts(t *testing.T) {
 			ClientAddress: "127.0.0.1:0"})
 		require.NoError(t, err)
 		defer n.Close()
-		return n.self.ServerAddress + " " + n.self.LeaderAddress
+		return n.self.ElectionAddress + " " + n.self.LeaderAddress
 	}
 	for range 5 { // another program may use a directory's ports
 		dir := t.TempDir()

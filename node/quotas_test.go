@@ -39,6 +39,6 @@ func TestOnlyOperatorsLearnWhichQuotaIsFull(t *testing.T) {
 
 	require.Equal(t, []string{"/teams/search"}, c.askTop(0, top.Request{Op: top.OpQuotas}).Servers[1].Quotas)
 	outsider, _ := c.nodes[1].dialerFrom("10.0.0.9")(ctx, "", "")
-	_, err := top.Ask(ctx, outsider, top.Request{Op: top.OpQuotas})
+	_, err := top.Send(ctx, outsider, top.Request{Op: top.OpQuotas})
 	require.ErrorIs(t, err, top.ErrNotOperator)
 }

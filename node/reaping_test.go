@@ -16,7 +16,7 @@ import (
 func TestReaping(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(o *Options) {
-		o.Reaping = replica.Reaping{Interval: 20, PerMinute: 1_000_000}
+		o.Reaping = replica.ReaperOptions{Interval: 20, PerMinute: 1_000_000}
 		o.Settings = tree.SettingExtendedTypes
 	})
 	c.awaitServing()

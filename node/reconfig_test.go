@@ -146,7 +146,7 @@ func TestRemovedServerClosesItsClients(t *testing.T) {
 		return code == 503 && strings.Contains(why, "not a member")
 	})
 	// It can join again with its data.
-	row := new(c.opts[leader].Own()).Recorded().Address
+	row := new(c.opts[leader].OwnMember()).ToZabMember().Address
 	back := fmt.Sprintf("server.%d=%s", leader+1, row)
 	processes.Eventually(t, "the server is a member again", func() bool {
 		_, err := reconfig(t, other, client.Reconfig{Joining: []string{back}, IfConfig: client.AnyConfig})
@@ -163,7 +163,7 @@ func TestObserverIsPromotedAndDemoted(t *testing.T) {
 	c.start(c.addJoiningServer(c.invite()))
 	c.awaitServing()
 	session := c.dialServer(3) // it forwards writes to the leader
-	line := c.opts[3].Joining.Line()
+	line := c.opts[3].Joining.ServerLine()
 	observer := strings.Replace(line, "participant", "observer", 1)
 	for _, step := range []struct{ line, mode string }{{observer, "observer"}, {line, "follower"}, {observer, "observer"}, {line, "follower"}} {
 		text, err := reconfig(t, session, client.Reconfig{Joining: []string{step.line}, IfConfig: client.AnyConfig})

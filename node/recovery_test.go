@@ -28,10 +28,10 @@ func TestStoppedServerLeavesNothingToReplay(t *testing.T) {
 	n := c.nodes[0]
 	processes.Eventually(t, "the log is long enough", func() bool {
 		n.engine.Submit(sets) // again and again, because a server that is paused for long stops to lead, and drops them
-		n.engine.Do(func(*replica.Replica) {})
-		return n.disk.Logged().Records >= 1000
+		n.engine.RunInLoop(func(*replica.Replica) {})
+		return n.disk.LogCounts().Records >= 1000
 	})
-	processes.Eventually(t, "all records are applied", func() bool { return n.state.Applied() == n.disk.Last() })
+	processes.Eventually(t, "all records are applied", func() bool { return n.state.Applied() == n.disk.LastZxid() })
 	c.stop(0)
 	c.start(0)
 	if got := c.nodes[0].recovery.Replayed; got > 10 {

@@ -25,8 +25,8 @@ func (o *Options) reportedLimits() diagnosis.Limits {
 	return limits
 }
 
-// publicSettings returns the rules and limits that 'zabkeeper status' compares between servers. No reload changes them.
-func (o *Options) publicSettings() map[string]string {
+// comparableSettings returns the rules and limits that 'zabkeeper status' compares between servers. No reload changes them.
+func (o *Options) comparableSettings() map[string]string {
 	if o.InForce == nil {
 		return nil
 	}

@@ -20,7 +20,7 @@ const slowLeaderPause = 10 * time.Millisecond
 func (n *Node) awaitOtherLeader() {
 	for wait.For(slowLeaderPause, n.stop) {
 		settled := make(chan bool, 1)
-		n.engine.Do(func(r *replica.Replica) {
+		n.engine.RunInLoop(func(r *replica.Replica) {
 			core := r.Core()
 			if core.Serving() && core.IsLeader() {
 				settled <- core.HandOver(0, "it was started with long delays")

@@ -14,7 +14,7 @@ import (
 func TestServerWithLongDelaysFollows(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(o *Options) {
-		if o.Own().ID == 3 {
+		if o.OwnMember().ID == 3 {
 			o.Faults = &faults.Faults{Propose: time.Hour, Acknowledge: time.Hour, Commit: time.Hour}
 		}
 	})

@@ -59,7 +59,7 @@ func TestPipelinedReadsWithTLS(t *testing.T) {
 
 	// The connections must stay open, because closing one drops its count and would hide a leak.
 	processes.Eventually(t, "no output counts as unread", func() bool { return unreadBytes(n) == 0 })
-	if left := n.clients.Count(); left < idleClients+readers {
+	if left := n.clients.ConnectionCount(); left < idleClients+readers {
 		t.Errorf("only %d connections are still open, want all", left)
 	}
 }

@@ -198,8 +198,8 @@ func TestHostileHandshakes(t *testing.T) {
 	c.awaitServing()
 	var ports []string
 	for _, o := range c.opts {
-		own := o.Own()
-		ports = append(ports, own.ServerAddress, own.LeaderAddress, o.ClientAddress)
+		own := o.OwnMember()
+		ports = append(ports, own.ElectionAddress, own.LeaderAddress, o.ClientAddress)
 	}
 	hello := clientHello(t)
 	const attacks, atOnce = 10_000, 50

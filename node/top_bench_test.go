@@ -30,7 +30,7 @@ func BenchmarkTop(b *testing.B) {
 			addSessions(b, n, sessions)
 			pause, before := 2*time.Second, processorTime(b)
 			for b.Loop() {
-				a, err := top.Ask(b.Context(), n.ConnectInternal(), top.Request{Op: top.OpReport, TimeoutMs: 60_000})
+				a, err := top.Send(b.Context(), n.ConnectInternal(), top.Request{Op: top.OpReport, TimeoutMs: 60_000})
 				if err != nil || int(a.Report.Total.Ephemerals) != sessions {
 					b.Fatal(a, err)
 				}
@@ -55,20 +55,20 @@ func addSessions(b *testing.B, n *Node, count int) {
 		id, path := tree.LocalSessionBit|uint64(i+1), fmt.Sprintf("/service-%d/member-%d", i%100, i)
 		ids := tree.NewIdentities([]tree.Identity{{Scheme: "ip", ID: fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255)}})
 		create := wire.CreateRequest{Path: []byte(path), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Flags: wire.FlagEphemeral}
-		n.engine.Do(func(r *replica.Replica) {
+		n.engine.RunInLoop(func(r *replica.Replica) {
 			r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Origin: 1, Session: id, Identities: ids,
 				Body: tree.AppendSessionBody(nil, 3_600_000, [16]byte{}, 0)}))
 			r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateParents, Origin: 1, Session: id, Identities: ids,
 				Body: create.AppendTTL(nil)}))
 		})
-		n.Locked(func(s *replica.State) {
+		n.WithStateLocked(func(s *replica.State) {
 			for w := range 10 {
 				s.Watches.Add(tree.WatcherID(i), tree.WatchData, fmt.Appendf(nil, "%s/%d", path, w))
 			}
 		})
 	}
 	processes.Eventually(b, "the znodes exist", func() (all bool) {
-		n.Locked(func(s *replica.State) { all = s.Tree.EphemeralCount() == count })
+		n.WithStateLocked(func(s *replica.State) { all = s.Tree.EphemeralCount() == count })
 		return all
 	})
 }

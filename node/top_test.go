@@ -59,9 +59,9 @@ func (c *cluster) askTop(server int, r top.Request, failing ...uint32) (a *top.A
 	c.t.Helper()
 	processes.Eventually(c.t, fmt.Sprintf("all servers but %v answer %s", failing, r.Op), func() bool {
 		var err error
-		a, err = top.Ask(c.t.Context(), c.nodes[server].ConnectInternal(), r)
+		a, err = top.Send(c.t.Context(), c.nodes[server].ConnectInternal(), r)
 		c.t.Logf("%+v, %v", a, err)
-		return err == nil && !slices.ContainsFunc(a.Servers, func(s top.ServerState) bool { return (s.Problem != "") != slices.Contains(failing, s.Number) })
+		return err == nil && !slices.ContainsFunc(a.Servers, func(s top.ServerState) bool { return (s.Problem != "") != slices.Contains(failing, s.ID) })
 	})
 	return a
 }
@@ -105,7 +105,7 @@ func TestTopFindsAndStopsClientsOfOtherServers(t *testing.T) {
 	token := c.askTop(0, top.Request{Op: top.OpToken}).Token
 	c.askTop(2, top.Request{Op: top.OpReport, Token: token})
 	outsider, _ := c.nodes[2].dialerFrom("10.0.0.9")(ctx, "", "")
-	if _, err := top.Ask(ctx, outsider, top.Request{Op: top.OpReport, Token: token}); !errors.Is(err, top.ErrNotOperator) {
+	if _, err := top.Send(ctx, outsider, top.Request{Op: top.OpReport, Token: token}); !errors.Is(err, top.ErrNotOperator) {
 		t.Errorf("a token for the web page counts at a client port: %v", err)
 	}
 
@@ -114,14 +114,14 @@ func TestTopFindsAndStopsClientsOfOtherServers(t *testing.T) {
 	for range 5 { // a timer must wake the connection
 		processes.Eventually(t, "a slowed client gets answers", func() bool { _, _, err := watcher.Get(ctx, "/"); return err == nil })
 	}
-	if a, err := top.Ask(ctx, c.nodes[0].ConnectInternal(), top.Request{Op: top.OpEnd, Target: "digest:bob", TimeoutMs: 60_000}); err != nil || a.Count != 1 {
+	if a, err := top.Send(ctx, c.nodes[0].ConnectInternal(), top.Request{Op: top.OpEnd, Target: "digest:bob", TimeoutMs: 60_000}); err != nil || a.Count != 1 {
 		t.Fatalf("%+v, %v", a, err)
 	}
 	processes.Eventually(t, "bob learns of it", func() bool { _, _, err := watcher.Get(ctx, "/"); return errors.Is(err, client.ErrSessionExpired) })
 
 	// Alice's server hangs.
 	hangs, release := make(chan struct{}), make(chan struct{})
-	go c.nodes[1].Locked(func(*replica.State) { close(hangs); <-release })
+	go c.nodes[1].WithStateLocked(func(*replica.State) { close(hangs); <-release })
 	<-hangs
 	unfreeze := sync.OnceFunc(func() { close(release) })
 	t.Cleanup(unfreeze)
@@ -141,7 +141,7 @@ func TestTopFindsAndStopsClientsOfOtherServers(t *testing.T) {
 	c.start(2)
 	processes.Eventually(t, "a restarted server slows bob too", func() bool { return len(c.nodes[2].clients.Slowdowns()) == 1 })
 	c.askTop(2, top.Request{Op: top.OpReport})
-	if a, err := top.Ask(ctx, c.nodes[2].ConnectInternal(), top.Request{Op: top.OpRelease, Target: "digest:bob", TimeoutMs: 60_000}); err != nil || a.Count != 3 {
+	if a, err := top.Send(ctx, c.nodes[2].ConnectInternal(), top.Request{Op: top.OpRelease, Target: "digest:bob", TimeoutMs: 60_000}); err != nil || a.Count != 3 {
 		t.Errorf("%+v, %v", a, err)
 	}
 }
@@ -154,13 +154,13 @@ func TestTopAnswersOnlyOperatorsAndMembers(t *testing.T) {
 	for _, op := range []top.Op{top.OpCheck, top.OpReport, top.OpOwner, top.OpAddresses, top.OpEnd, top.OpSlow, top.OpRelease, top.OpToken} {
 		for _, login := range []*top.Login{nil, {Scheme: "digest", Credentials: "super:wrong"}, {Scheme: "super"}, {Scheme: "operator"}, {Scheme: "digest", Credentials: "super:admin"}} {
 			nc, _ := n.dialerFrom("10.0.0.9")(t.Context(), "", "")
-			_, err := top.Ask(t.Context(), nc, top.Request{Op: op, Login: login, Target: "10.0.0.1", Rate: 1, ForMs: 1})
+			_, err := top.Send(t.Context(), nc, top.Request{Op: op, Login: login, Target: "10.0.0.1", Rate: 1, ForMs: 1})
 			if super := login != nil && login.Credentials == "super:admin"; errors.Is(err, top.ErrNotOperator) == super {
 				t.Errorf("%s as %v: %v", op, login, err)
 			}
 		}
 	}
-	if answer := n.top.Answer(t.Context(), 7, nil); !strings.Contains(string(answer), "only members") {
+	if answer := n.top.HandlePeerRequest(t.Context(), 7, nil); !strings.Contains(string(answer), "only members") {
 		t.Errorf("an outsider at server_port gets %q", answer)
 	}
 }

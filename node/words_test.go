@@ -45,7 +45,7 @@ func TestNewClusterNamesMissingServers(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(o *Options) {
 		for id := range zxid.ServerID(2) {
-			o.Members = append(o.Members, engine.Member{ID: id + 2, Voter: true, ServerAddress: "127.0.0.1:1", LeaderAddress: "127.0.0.1:1"})
+			o.Members = append(o.Members, engine.Member{ID: id + 2, Voter: true, ElectionAddress: "127.0.0.1:1", LeaderAddress: "127.0.0.1:1"})
 		}
 	})
 	processes.Eventually(t, "self says whom the server waits for", func() bool {

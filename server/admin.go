@@ -19,13 +19,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/page"
 )
 
-// servesPage reports whether the admin port has the web page. ZooKeeper's admin port shows no data, so firewalls often
+// servesWebPage reports whether the admin port has the web page. ZooKeeper's admin port shows no data, so firewalls often
 // leave it open. A zoo.cfg therefore enables only the commands.
-func (p *Plan) servesPage() bool { return !p.hasZooCfg() || p.flags.Admin != "" }
+func (p *Plan) servesWebPage() bool { return !p.hasZooCfg() || p.flags.Admin != "" }
 
-// keepAdminHTTPS applies --admin to the HTTPS port of a zoo.cfg if both have the same number, so that asking for the web
-// page does not undo admin.forceHttps. Call it after Plan.override. allowsPlain is what the zoo.cfg says.
-func (p *Plan) keepAdminHTTPS(allowsPlain bool) {
+// preserveAdminHTTPS applies --admin to the HTTPS port of a zoo.cfg if both have the same number, so that asking for the web
+// page does not undo admin.forceHttps. Call it after Plan.applyFlags. allowsPlain is what the zoo.cfg says.
+func (p *Plan) preserveAdminHTTPS(allowsPlain bool) {
 	c := p.Config
 	_, asked, _ := net.SplitHostPort(p.flags.Admin)
 	if _, secure, err := net.SplitHostPort(c.AdminTLS.Address); err != nil || asked != secure {
@@ -56,7 +56,7 @@ func (p *process) serveAdmin(port *httpPort, n *node.Node) error {
 	})
 	mux := http.NewServeMux()
 	served := "serving admin commands"
-	if p.servesPage() {
+	if p.servesWebPage() {
 		mux.Handle("/", site)
 		served = "serving the web page and admin commands"
 	} else {
@@ -65,7 +65,7 @@ func (p *process) serveAdmin(port *httpPort, n *node.Node) error {
 				"with --admin HOST:PORT, or a container with ZABKEEPER_ADMIN=HOST:PORT", http.StatusNotFound)
 		})
 	}
-	commands := n.Commands(c.Admin.Commands, adminTrees(c, n))
+	commands := n.Commands(c.Admin.Commands, snapshotAndRestoreCommands(c, n))
 	mux.Handle(c.Admin.Commands, commands)
 	mux.Handle(c.Admin.Commands+"/", commands)
 	for _, name := range monitor.ListingZnodes {
@@ -75,7 +75,7 @@ func (p *process) serveAdmin(port *httpPort, n *node.Node) error {
 		<-n.Done()
 		site.Close()
 	}()
-	if err := port.serve(logOutOnChange(p.policy, site.Close, mux)); err != nil {
+	if err := port.serve(logOutOnPolicyChange(p.policy, site.Close, mux)); err != nil {
 		return err
 	}
 	for _, l := range port.listeners {
@@ -84,9 +84,9 @@ func (p *process) serveAdmin(port *httpPort, n *node.Node) error {
 	return nil
 }
 
-// logOutOnChange calls logOut before the first request after users or passwords have changed. The page keeps a session
+// logOutOnPolicyChange calls logOut before the first request after users or passwords have changed. The page keeps a session
 // for each login as long as requests use it. Without logOut, a password that was removed could therefore work forever.
-func logOutOnChange(current *policy.Current, logOut func(), next http.Handler) http.Handler {
+func logOutOnPolicyChange(current *policy.Current, logOut func(), next http.Handler) http.Handler {
 	var mu sync.Mutex
 	last := current.Load()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -102,11 +102,11 @@ func logOutOnChange(current *policy.Current, logOut func(), next http.Handler) h
 	})
 }
 
-// localOnly protects a port on loopback from DNS rebinding: another site could make its name point to this machine, and
+// guardAgainstDNSRebinding protects a port on loopback from DNS rebinding: another site could make its name point to this machine, and
 // then use a local browser to read data that is meant only for this machine. Requests with a login are checked too,
 // because such a site can invent a login. The last arguments are the server's own addresses. Their host names are
 // allowed, because the operator has chosen them.
-func localOnly(next http.Handler, log zerolog.Logger, own ...string) http.Handler {
+func guardAgainstDNSRebinding(next http.Handler, log zerolog.Logger, own ...string) http.Handler {
 	log = log.Sample(new(loglimit.Limiter))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := r.Host

@@ -17,7 +17,7 @@ import (
 
 // TestLocalOnly: a site whose name leads to this machine gets nothing, even with a login.
 func TestLocalOnly(t *testing.T) {
-	h := localOnly(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), zerolog.Nop(), "zk1.test:8080", ":8443")
+	h := guardAgainstDNSRebinding(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), zerolog.Nop(), "zk1.test:8080", ":8443")
 	for host, want := range map[string]int{"localhost:8080": 200, "localhost": 200, "zk1.test:8080": 200, "zk1": 403, "127.0.0.1:8080": 200, "[::1]:8080": 200, "rebound.example:8080": 403, "rebound.example": 403, "": 403} {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil)
 		r.Host = host

@@ -20,10 +20,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// adminTrees returns the admin commands 'snapshot' and 'restore', each only if the settings enable it.
-func adminTrees(c *config.Config, n *node.Node) (t monitor.Trees) {
+// snapshotAndRestoreCommands returns the admin commands 'snapshot' and 'restore', each only if the settings enable it.
+func snapshotAndRestoreCommands(c *config.Config, n *node.Node) (t monitor.Trees) {
 	if c.Admin.Snapshot {
-		t.Snapshot = func(ctx context.Context) (*monitor.TreeCopy, error) { return copyTree(ctx, c.Data, n) }
+		t.Snapshot = func(ctx context.Context) (*monitor.TreeCopy, error) { return loadTreeFromDisk(ctx, c.Data, n) }
 	}
 	if c.Admin.Restore {
 		t.Restore = func(ctx context.Context, r io.Reader) (int64, error) { return restoreTree(ctx, c.Data, r, n) }
@@ -31,8 +31,8 @@ func adminTrees(c *config.Config, n *node.Node) (t monitor.Trees) {
 	return t
 }
 
-// copyTree loads a second tree from the server's own files, so it does not delay writes or reads.
-func copyTree(ctx context.Context, data string, n *node.Node) (*monitor.TreeCopy, error) {
+// loadTreeFromDisk loads a second tree from the server's own files, so it does not delay writes or reads.
+func loadTreeFromDisk(ctx context.Context, data string, n *node.Node) (*monitor.TreeCopy, error) {
 	state, err := backup.LoadRunning(ctx, data, n.Applied())
 	if err != nil {
 		return nil, err

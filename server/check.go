@@ -76,13 +76,13 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 	if t == nil || textOnly {
 		return t, "", warnings, err
 	}
-	p.keepDataDirectory()
+	p.keepExistingDataDir()
 	if err != nil {
 		warnings, err = p.withUpgrade(warnings, err)
 		return t, "", warnings, err
 	}
 	warnings = append(warnings, p.rejoinWarning()...)
-	if skipped := p.skipUnusableLine(ctx); skipped != nil {
+	if skipped := p.skipUnusableServerLine(ctx); skipped != nil {
 		warnings = append(warnings, *skipped)
 	}
 	survey, err := p.dryRunReplacement()
@@ -92,12 +92,12 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 	} else {
 		more = append(more, ProblemsIn(p.whyNoBootstrap())...)
 	}
-	mistakes = slices.Concat(mistakes, ProblemsIn(p.refuseEmptyAmongZooKeepers(ctx)), ProblemsIn(p.checkLateWrites()), ProblemsIn(p.checkRealms()))
+	mistakes = slices.Concat(mistakes, ProblemsIn(p.refuseEmptyStartInZooKeeperEnsemble(ctx)), ProblemsIn(p.checkNoNewerZooKeeperWrites()), ProblemsIn(p.checkRealms()))
 	if err != nil {
 		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "the server cannot take the place of ZooKeeper: " + err.Error()})
 	}
 	if err == nil && survey != nil {
-		more = slices.Concat(more, p.replacementWarnings(survey), charsetWarnings(survey, o.ZooKeeperCharset))
+		more = slices.Concat(more, p.zooKeeperMigrationWarnings(survey), charsetWarnings(survey, o.ZooKeeperCharset))
 		// Call checkStartable only if no mistake has been found so far, because it could report the same mistake again.
 		if len(mistakes) == 0 {
 			mistakes = ProblemsIn(newProcess(p).checkStartable())
@@ -127,12 +127,12 @@ func (p *Plan) checkBeforeJoining(ctx context.Context, textOnly bool) (mistakes,
 	if problems := p.Config.Validate(nil); problems != nil || textOnly {
 		return problems, nil
 	}
-	p.Table = &config.Table{Rows: []config.Row{{ID: p.Config.ID, Host: net.IPv4zero.String(), ServerPort: 1}}}
+	p.Table = &config.Table{Rows: []config.Row{{ID: p.Config.ID, Host: net.IPv4zero.String(), ElectionPort: 1}}}
 	files := &encryption.Keys{Config: p.Config, Log: zerolog.Nop(), Strict: true}
 	if err := files.Apply(new(node.Options), p.Table); err != nil {
 		return ProblemsIn(err), nil
 	}
-	return encryption.DryRun(ctx, p.Config, p.Table, p.dialledAs())
+	return encryption.TryHandshakes(ctx, p.Config, p.Table, p.ownHost())
 }
 
 // ProblemsIn returns the mistakes that an error of Check reports.

@@ -21,7 +21,7 @@ func checkLogFiles(c *config.Config) (mistakes, warnings config.Problems) {
 			mistakes = append(mistakes, config.Problem{Value: file, What: err.Error(), Fix: "name a file in it"})
 		case errors.Is(err, errBrokenLink):
 			mistakes = append(mistakes, config.Problem{Value: file, What: err.Error(), Fix: "create or mount its target"})
-		case mayBeCreatedForTheServer(filepath.Dir(file), c.Data):
+		case mayBeCreatedBySystemd(filepath.Dir(file), c.Data):
 			warnings = append(warnings, config.Problem{Value: filepath.Dir(file), What: cannotCreate, Fix: createIt})
 		default:
 			mistakes = append(mistakes, config.Problem{Value: file, What: err.Error(), Fix: makeWritable})
@@ -42,7 +42,7 @@ func checkAppendable(file string) error {
 		if target, err := os.Readlink(file); err == nil && filepath.IsAbs(target) {
 			return checkLinkTarget(target)
 		}
-		return Writable(filepath.Dir(file))
+		return CheckWritable(filepath.Dir(file))
 	case err != nil:
 		return errors.Unwrap(err)
 	case info.IsDir():
@@ -62,11 +62,11 @@ func checkLinkTarget(target string) error {
 	if _, err := os.Stat(filepath.Dir(target)); err != nil {
 		return errBrokenLink
 	}
-	return Writable(filepath.Dir(target))
+	return CheckWritable(filepath.Dir(target))
 }
 
-// mayBeCreatedForTheServer reports whether a folder is missing, and is one that systemd may create before the start.
-func mayBeCreatedForTheServer(dir, data string) bool {
+// mayBeCreatedBySystemd reports whether a folder is missing, and is one that systemd may create before the start.
+func mayBeCreatedBySystemd(dir, data string) bool {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return false
 	}

@@ -40,7 +40,7 @@ func TestCheckNamesLongLists(t *testing.T) {
 		plan := resolveZooCfg(t, "dataDir=data\n")
 		found, err := plan.dryRunReplacement()
 		require.NoError(t, err)
-		if warnings := plan.replacementWarnings(found); strings.Contains(warnings.Error(), `"/queue": its list of children`) != named {
+		if warnings := plan.zooKeeperMigrationWarnings(found); strings.Contains(warnings.Error(), `"/queue": its list of children`) != named {
 			t.Errorf("with the options %q: got the warnings %q", options, warnings)
 		}
 	}

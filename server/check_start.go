@@ -38,13 +38,13 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	}
 	o := p.nodeOptions(zerolog.Nop())
 	files := &encryption.Keys{Config: c, Log: zerolog.Nop(), Strict: true}
-	logins, loginsErr := nodeoptions.Logins(c)
+	logins, loginsErr := nodeoptions.AuthOptions(c)
 	if loginsErr == nil {
-		loginsErr = checkKeys(logins)
+		loginsErr = checkKeytab(logins)
 	}
-	mistakes, warnings = encryption.DryRun(ctx, p.Config, p.Table, p.dialledAs())
+	mistakes, warnings = encryption.TryHandshakes(ctx, p.Config, p.Table, p.ownHost())
 	_, adminErr := files.HTTPS(&c.AdminTLS)
-	found, logErr := datadirs.Predict(p.dataDirSettings())
+	found, logErr := datadirs.FindDryRun(p.dataDirSettings())
 	for _, err := range []error{loginsErr, files.Apply(&o, t), adminErr, logErr, p.checkStoredProtections()} {
 		if err != nil {
 			add(&mistakes, "", err, "")
@@ -68,7 +68,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 			continue
 		}
 		_, statErr := os.Stat(dir)
-		switch err := Writable(dir); {
+		switch err := CheckWritable(dir); {
 		case err == nil:
 		case errors.Is(err, errBrokenLink):
 			add(&mistakes, dir, err, "create or mount its target")
@@ -78,19 +78,19 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 			add(&mistakes, dir, err, makeWritable)
 		}
 	}
-	own := o.Own()
-	if host := listensOn(own); host != "" {
+	own := o.OwnMember()
+	if host := peerListenHost(own); host != "" {
 		if _, err := resolver.LookupHost(ctx, host); err != nil {
 			add(&warnings, host, err, "the server waits until its own name has an address")
 			own = engine.Member{}
 		}
 	}
-	for _, address := range []string{own.ServerAddress, own.LeaderAddress, o.ClientAddress, o.TLS.Address, o.HTTPAddress,
+	for _, address := range []string{own.ElectionAddress, own.LeaderAddress, o.ClientAddress, o.TLS.Address, o.HTTPAddress,
 		o.HTTPS.Address, c.Admin.Address, c.AdminTLS.Address} {
 		if address == "" {
 			continue
 		}
-		switch err := portIsFree(ctx, address); {
+		switch err := checkPortFree(ctx, address); {
 		case err == nil, replaces && errno.Is(err, syscall.EADDRINUSE):
 		case errno.Is(err, syscall.EADDRINUSE) && isPortOfRunningServer(c.Data, address):
 		case errno.Is(err, syscall.EADDRINUSE):
@@ -102,8 +102,8 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	return mistakes, warnings
 }
 
-// portIsFree returns an error if this process cannot listen at an address.
-func portIsFree(ctx context.Context, address string) error {
+// checkPortFree returns an error if this process cannot listen at an address.
+func checkPortFree(ctx context.Context, address string) error {
 	l, err := resolver.ListenContext(ctx, address)
 	if err != nil {
 		return err
@@ -113,9 +113,9 @@ func portIsFree(ctx context.Context, address string) error {
 
 var errBrokenLink = errors.New("a symbolic link in this path leads nowhere")
 
-// Writable returns an error if a server cannot create files in a directory. If the directory does not exist, it checks
+// CheckWritable returns an error if a server cannot create files in a directory. If the directory does not exist, it checks
 // instead whether the server could create it.
-func Writable(dir string) error {
+func CheckWritable(dir string) error {
 	for {
 		f, err := os.CreateTemp(dir, ".check-*")
 		if err == nil {

@@ -6,9 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// logChosenPorts logs the addresses whose port the system has chosen, because the settings have the
+// logEphemeralPorts logs the addresses whose port the system has chosen, because the settings have the
 // port 0. Test harnesses read that line.
-func logChosenPorts(n *node.Node, o *node.Options, ports *ports) {
+func logEphemeralPorts(n *node.Node, o *node.Options, ports *ports) {
 	chosen := map[string]any{}
 	if hasPortZero(o.ClientAddress) {
 		chosen["clients"] = n.ClientAddr().String()
@@ -16,15 +16,15 @@ func logChosenPorts(n *node.Node, o *node.Options, ports *ports) {
 	if hasPortZero(o.TLS.Address) {
 		chosen["tls_clients"] = n.SecureAddr().String()
 	}
-	ports.metrics.addChosen(chosen, "http")
-	ports.admin.addChosen(chosen, "admin")
+	ports.metrics.addEphemeralPorts(chosen, "http")
+	ports.admin.addEphemeralPorts(chosen, "admin")
 	if len(chosen) > 0 {
 		o.Log.Info().Fields(chosen).Msg("listening")
 	}
 }
 
-// addChosen adds the addresses that had the port 0. That for TLS gets the suffix _tls.
-func (h *httpPort) addChosen(chosen map[string]any, name string) {
+// addEphemeralPorts adds the addresses that had the port 0. That for TLS gets the suffix _tls.
+func (h *httpPort) addEphemeralPorts(chosen map[string]any, name string) {
 	if len(h.listeners) == 0 {
 		return
 	}

@@ -38,7 +38,7 @@ func TestJoiningServersKeepTheClustersRules(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, []byte(c.own+"\n"), 0o600))
 		own, err := config.Load(file)
 		require.NoError(t, err)
-		encryption.Flag{Path: c.flag}.Use(own, nil)
+		encryption.Flag{Path: c.flag}.ApplyTo(own, nil)
 		err = checkClientRules(own, &remote.Self{ServerStatus: wire.ServerStatus{Clients: c.theirs}})
 		if (err == nil) != (c.missing == "") || !strings.Contains(fmt.Sprint(err), c.missing) {
 			t.Errorf("%+v: got %v", c, err)

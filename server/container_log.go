@@ -11,12 +11,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// servingPoll is how often announcePorts asks whether the server serves.
+// servingPoll is how often logBindingLines asks whether the server serves.
 const servingPoll = 50 * time.Millisecond
 
-// announcePorts logs ZooKeeper's line "binding to port", for which tests that use Testcontainers wait. Those tests
+// logBindingLines logs ZooKeeper's line "binding to port", for which tests that use Testcontainers wait. Those tests
 // connect as soon as they see the line, so it is logged only once the server serves clients.
-func announcePorts(n *node.Node, o *node.Options) {
+func logBindingLines(n *node.Node, o *node.Options) {
 	for !n.Serving() {
 		if !wait.For(servingPoll, n.Done()) {
 			return

@@ -17,21 +17,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// prepare makes the data directory ready to be opened. It returns the lock from openDataDirs even together with an
+// prepareDataDir makes the data directory ready to be opened. It returns the lock from openDataDirs even together with an
 // error, so the caller must always close a lock that is not nil.
-func (p *process) prepare(ctx context.Context, o *node.Options, ports *ports) (io.Closer, error) {
+func (p *process) prepareDataDir(ctx context.Context, o *node.Options, ports *ports) (io.Closer, error) {
 	c := p.Config
 	if err := p.checkRealms(); err != nil {
 		return nil, err
 	}
-	if err := p.keepFromBootstrap(o); err != nil {
+	if err := p.preventBootstrap(o); err != nil {
 		return nil, err
 	}
 	if err := datadirs.EnsureParent(o.DataDir); err != nil {
 		return nil, err
 	}
 	if p.Joins() {
-		p.joinFiles().CopyTableInside()
+		p.joinFiles().CopyTableIntoDataDir()
 	}
 	lock, err := p.openDataDirs(o)
 	if err == nil {
@@ -43,8 +43,8 @@ func (p *process) prepare(ctx context.Context, o *node.Options, ports *ports) (i
 	if err == nil {
 		err = directoriesOf(c).NoteFounding()
 	}
-	o.AwaitsCallers = p.awaitsCallers()
-	o.BeforeServing = func() error { return datadirs.CountStart(c.Data) }
+	o.AwaitsCallers = p.waitsForPeersBeforeBootstrap()
+	o.BeforeServing = func() error { return datadirs.IncrementBootCount(c.Data) }
 	return lock, err
 }
 
@@ -91,7 +91,7 @@ func HoldsData(dir string) (own, zooKeepers bool, err error) {
 	if err != nil || !info.IsDir() {
 		return false, false, nil //nolint:nilerr // then it has no data
 	}
-	found, err := replace.Place{Data: dir}.Folders()
+	found, err := replace.DataDirs{Data: dir}.Folders()
 	_, statErr := os.Stat(filepath.Join(dir, datadir.IdentityFile))
 	return statErr == nil, len(found) > 0, err
 }

@@ -42,13 +42,13 @@ func TestOutdatedFilesBootstrapNoCluster(t *testing.T) {
 
 	p := resolveZooCfg(t, servers+"\n")
 	o := p.nodeOptions(zerolog.Nop())
-	if err := newProcess(p).keepFromBootstrap(&o); err != nil || !o.NoBootstrap {
+	if err := newProcess(p).preventBootstrap(&o); err != nil || !o.NoBootstrap {
 		t.Errorf("with another voter: got %v, NoBootstrap %t; want it to wait for its cluster", err, o.NoBootstrap)
 	}
 
 	p = resolveZooCfg(t, servers+":observer\n")
 	o = p.nodeOptions(zerolog.Nop())
-	if err := newProcess(p).keepFromBootstrap(&o); err == nil || !strings.Contains(err.Error(), "no other voter") {
+	if err := newProcess(p).preventBootstrap(&o); err == nil || !strings.Contains(err.Error(), "no other voter") {
 		t.Errorf("as the only voter: got %v, want a refusal", err)
 	}
 }
@@ -70,7 +70,7 @@ func TestAutocreate(t *testing.T) {
 
 			alone := resolveZooCfg(t, settings)
 			o := alone.nodeOptions(zerolog.Nop())
-			if err := newProcess(alone).keepFromBootstrap(&o); isNew {
+			if err := newProcess(alone).preventBootstrap(&o); isNew {
 				require.NoError(t, err)
 			} else {
 				require.ErrorContains(t, err, key+"=false forbids an empty tree")
@@ -78,7 +78,7 @@ func TestAutocreate(t *testing.T) {
 
 			member := resolveZooCfg(t, settings+servers)
 			o = member.nodeOptions(zerolog.Nop())
-			require.NoError(t, newProcess(member).keepFromBootstrap(&o))
+			require.NoError(t, newProcess(member).preventBootstrap(&o))
 			require.Equal(t, !isNew, o.NoBootstrap, entry)
 		}
 	}
@@ -131,20 +131,20 @@ func TestServerThatWasLeftWithoutDataAwaitsCallers(t *testing.T) {
 	t.Chdir(t.TempDir())
 	p, err := Resolve(Flags{Data: "data"})
 	require.NoError(t, err)
-	require.False(t, p.awaitsCallers(), "the very first start serves at once")
+	require.False(t, p.waitsForPeersBeforeBootstrap(), "the very first start serves at once")
 
 	o := p.nodeOptions(zerolog.Nop())
-	options := o.Disk()
+	options := o.DiskOptions()
 	options.Incarnation = [16]byte{1}
 	d, _, _, _, err := disk.Open(options)
 	require.NoError(t, err)
 	require.NoError(t, d.Close(true))
-	require.True(t, p.awaitsCallers())
+	require.True(t, p.waitsForPeersBeforeBootstrap())
 
 	n, _ := openGuarded(t, Flags{Data: "data"})
 	require.Eventually(t, n.Serving, time.Minute, time.Millisecond)
 	require.NoError(t, n.Close())
-	require.False(t, p.awaitsCallers())
+	require.False(t, p.waitsForPeersBeforeBootstrap())
 }
 
 func TestRelativeDataBesideTheSettings(t *testing.T) {

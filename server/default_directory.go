@@ -49,10 +49,10 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 	c := p.Config
 	isNamed := c.DataSet || p.hasZooCfg()
 	switch {
-	case p.namedData() != "":
+	case p.explicitDataDir() != "":
 		return nil
 	case isNamed && !filepath.IsAbs(c.Data): // an earlier start may have had another working directory
-		return []datadirs.Alternative{p.besideSettings()}
+		return []datadirs.Alternative{p.dataDirRelativeToConfig()}
 	// A setting that names the default directory does not count as the operator's choice, because the sample settings
 	// name it too.
 	case isNamed && c.Data != config.DefaultData:
@@ -83,8 +83,8 @@ func (p *Plan) alternativeDirectories() (all []datadirs.Alternative) {
 	return all
 }
 
-// besideSettings returns the directory that a relative path would mean if it began at the settings file.
-func (p *Plan) besideSettings() datadirs.Alternative {
+// dataDirRelativeToConfig returns the directory that a relative path would mean if it began at the settings file.
+func (p *Plan) dataDirRelativeToConfig() datadirs.Alternative {
 	other := datadirs.Alternative{Dir: filepath.Join(filepath.Dir(cmp.Or(p.flags.ZooCfg, p.flags.Settings)), p.Config.Data)}
 	// With ZooKeeper's data, the server does not begin empty. The start reports the error.
 	if owner, _ := directoriesOf(p.Config).Owner(); owner != replace.ZooKeeper {
@@ -93,18 +93,18 @@ func (p *Plan) besideSettings() datadirs.Alternative {
 	return other
 }
 
-// keepDataDirectory keeps the server in its existing data directory when the operator adds --config, which has a
+// keepExistingDataDir keeps the server in its existing data directory when the operator adds --config, which has a
 // different default. It also records that decision, so that a reload resolves to the same directory.
-func (p *Plan) keepDataDirectory() {
+func (p *Plan) keepExistingDataDir() {
 	if dir := datadirs.DataDirectory(p.dataDirSettings()); dir != p.Config.Data {
 		p.decided.data = dir
 		p.Config.Data = dir
 	}
 }
 
-// keepMisplacedData keeps the server in its data directory if, on Windows, a path such as /tmp/zookeeper has been appended to the
+// keepLegacyDataDir keeps the server in its data directory if, on Windows, a path such as /tmp/zookeeper has been appended to the
 // working directory. Call it before makeAbsolute.
-func (p *Plan) keepMisplacedData() {
+func (p *Plan) keepLegacyDataDir() {
 	c := p.Config
 	if ospath.IsRelative(c.Data) || filepath.IsAbs(c.Data) {
 		return
@@ -114,7 +114,7 @@ func (p *Plan) keepMisplacedData() {
 		return
 	}
 	meant, err := ospath.Absolute(c.Data)
-	if err != nil || zkfiles.Same(earlier, meant) {
+	if err != nil || zkfiles.SameDirectory(earlier, meant) {
 		return
 	}
 	p.Warnings = append(p.Warnings, config.Problem{

@@ -35,8 +35,8 @@ type fileReading struct {
 	result diagnosis.Files
 }
 
-// ask may be called by any goroutine but the event loop.
-func (c *fileCheck) ask() diagnosis.Files {
+// latestResult may be called by any goroutine but the event loop.
+func (c *fileCheck) latestResult() diagnosis.Files {
 	c.mu.Lock()
 	if c.next == nil {
 		c.next = &fileReading{done: make(chan struct{})}
@@ -84,11 +84,11 @@ func (p *process) checkFiles() error {
 	if err != nil {
 		return err
 	}
-	if err := next.checkOmissions(p.guard.Due(), nextPolicy.Rules); err != nil {
+	if err := next.checkRequiredProtections(p.guard.Due(), nextPolicy.Rules); err != nil {
 		return err
 	}
 	if mistakes, _ := checkLogFiles(next.Config); len(mistakes) > 0 {
 		return mistakes
 	}
-	return next.openKeys()
+	return next.checkKeysLoad()
 }

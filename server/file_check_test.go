@@ -18,11 +18,11 @@ func TestFileCheckIsCurrentAndLimited(t *testing.T) {
 		var mistake error
 		readings := 0
 		c := &fileCheck{log: zerolog.Nop(), read: func() error { readings++; return mistake }}
-		require.Equal(t, diagnosis.FilesUsable, c.ask())
+		require.Equal(t, diagnosis.FilesUsable, c.latestResult())
 		mistake = errors.New("a typo")
 		var callers sync.WaitGroup
 		for range 100 {
-			callers.Go(func() { assert.Equal(t, diagnosis.FilesMistake, c.ask()) })
+			callers.Go(func() { assert.Equal(t, diagnosis.FilesMistake, c.latestResult()) })
 		}
 		callers.Wait()
 		require.Equal(t, 2, readings)
@@ -30,7 +30,7 @@ func TestFileCheckIsCurrentAndLimited(t *testing.T) {
 		hang := make(chan struct{})
 		defer close(hang)
 		c.read = func() error { <-hang; return nil }
-		require.Equal(t, diagnosis.FilesUnread, c.ask())
+		require.Equal(t, diagnosis.FilesUnread, c.latestResult())
 	})
 }
 

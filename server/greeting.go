@@ -11,14 +11,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/system/startlog"
 )
 
-// greet prints the server's addresses and data directory for a person at a terminal. It returns a logger that omits the
+// printBanner prints the server's addresses and data directory for a person at a terminal. It returns a logger that omits the
 // routine messages of the start.
-func (p *Plan) greet(out io.Writer, log zerolog.Logger) zerolog.Logger {
+func (p *Plan) printBanner(out io.Writer, log zerolog.Logger) zerolog.Logger {
 	c := p.Config
 	text := fmt.Sprintf("zabkeeper %s, server %d\n", product.Version, serverzero.Shown(c.ID, p.Table.HasZero()))
 	text += fmt.Sprintf("  clients   %s\n", p.clientAddress())
 	text += fmt.Sprintf("  data      %s\n", c.Data)
-	if c.Admin.Address != "" && p.servesPage() {
+	if c.Admin.Address != "" && p.servesWebPage() {
 		text += fmt.Sprintf("  web page  %s\n", c.Admin.Address)
 	}
 	_, _ = io.WriteString(out, text) // the log's queue accepts everything

@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/settings/reload"
 )
 
-// noteApplied publishes the settings that a reload can change, for settingsInForce.
-func (r *reloader) noteApplied() {
+// publishAppliedSettings publishes the settings that a reload can change, for settingsInForce.
+func (r *reloader) publishAppliedSettings() {
 	c := *r.logins
 	c.Log.Level = r.logLevel
 	applied := slices.DeleteFunc(config.Describe(&c), func(s inforce.Setting) bool { return !slices.Contains(reload.Keys, s.Key) })

@@ -26,19 +26,19 @@ func Invite(ctx context.Context, c remote.Cluster, valid time.Duration) (replica
 	return join.Invite(ctx, c, valid)
 }
 
-// Finder returns the cluster at some addresses, with the user's credentials. Its second result
+// ClusterFinder returns the cluster at some addresses, with the user's credentials. Its second result
 // says whether the user has named certificates for client connections.
-type Finder func(addresses string) (_ remote.Cluster, encrypted bool, _ error)
+type ClusterFinder func(addresses string) (_ remote.Cluster, encrypted bool, _ error)
 
 // joiner gets a starting server its plan, with the help of the cluster that it joins. It keeps what
 // the server's node will need of that.
 type joiner struct {
-	find Finder // only a first start needs it; may be nil otherwise
+	find ClusterFinder // only a first start needs it; may be nil otherwise
 
 	ports    join.Ports
-	contact  *join.Contact // nil unless the cluster has answered
-	token    string        // of the invitation that a server with a zoo.cfg has made for itself
-	warnings []string      // about the directories of earlier runs
+	contact  *join.Seed // nil unless the cluster has answered
+	token    string     // of the invitation that a server with a zoo.cfg has made for itself
+	warnings []string   // about the directories of earlier runs
 }
 
 // resolve is Resolve for a server that starts now. If the server has yet to join its cluster, resolve
@@ -46,7 +46,7 @@ type joiner struct {
 func (j *joiner) resolve(ctx context.Context, f Flags, origin Origin) (*Plan, error) {
 	p, err := origin.Resolve(f)
 	if err == nil && p.Table == nil && p.Config.Data == "" {
-		p, err = j.withEarlierDirectory(ctx, p)
+		p, err = j.planWithStoppedServerDir(ctx, p)
 	}
 	if err != nil {
 		return p, err
@@ -54,15 +54,15 @@ func (j *joiner) resolve(ctx context.Context, f Flags, origin Origin) (*Plan, er
 	if err := p.refuseZooKeeperData(); err != nil {
 		return p, err
 	}
-	p.keepDataDirectory()
+	p.keepExistingDataDir()
 	switch {
 	case p.Table == nil:
 		return j.join(ctx, p)
 	case p.Joins():
-		j.inviteItself(ctx, p)
+		j.createOwnJoinToken(ctx, p)
 		return j.withCurrentMembers(ctx, p), nil
 	}
-	return j.withEarlierCluster(ctx, p)
+	return j.planToRejoin(ctx, p)
 }
 
 // cluster returns the cluster that the server joins, reached with the server's certificate if that is
@@ -78,14 +78,14 @@ func (j *joiner) cluster(ctx context.Context, p *Plan) (_ remote.Cluster, handsh
 	return cluster, handshakeErr, err
 }
 
-// isUnanswered reports whether an error of join.Reach may pass, as when a cluster is still starting.
+// isUnanswered reports whether an error of join.FindSeed may pass, as when a cluster is still starting.
 func isUnanswered(err error) bool {
 	return errors.Is(err, join.ErrNoAnswer) || errors.Is(err, join.ErrOnlyClientPort)
 }
 
-// withEarlierDirectory looks for a stopped server that an earlier run of the same command has started, and returns a
+// planWithStoppedServerDir looks for a stopped server that an earlier run of the same command has started, and returns a
 // plan that uses that server's directory. It returns p if there is no such server.
-func (j *joiner) withEarlierDirectory(ctx context.Context, p *Plan) (*Plan, error) {
+func (j *joiner) planWithStoppedServerDir(ctx context.Context, p *Plan) (*Plan, error) {
 	stopped := join.FindStopped(p.asked)
 	if stopped == nil {
 		return p, nil
@@ -95,8 +95,8 @@ func (j *joiner) withEarlierDirectory(ctx context.Context, p *Plan) (*Plan, erro
 		return p, err
 	}
 	var choice join.Choice
-	if contact, unanswered := join.Reach(ctx, cluster, handshakeErr); unanswered != nil {
-		choice, err = stopped.ChooseUnanswered(cluster.Addresses())
+	if contact, unanswered := join.FindSeed(ctx, cluster, handshakeErr); unanswered != nil {
+		choice, err = stopped.ChooseWithoutCluster(cluster.Addresses())
 	} else {
 		choice, err = stopped.Choose(ctx, contact, &j.ports)
 	}
@@ -114,7 +114,7 @@ func (j *joiner) join(ctx context.Context, p *Plan) (*Plan, error) {
 	if err != nil {
 		return p, err
 	}
-	if j.contact, err = join.Reach(ctx, cluster, handshakeErr); err != nil {
+	if j.contact, err = join.FindSeed(ctx, cluster, handshakeErr); err != nil {
 		return p, err
 	}
 	if err := checkClientRules(p.Config, j.contact.Self); err != nil {
@@ -122,7 +122,7 @@ func (j *joiner) join(ctx context.Context, p *Plan) (*Plan, error) {
 	}
 	request := p.asked
 	request.Data = p.Config.Data
-	place, err := join.Ask(ctx, j.contact, request, &j.ports)
+	place, err := join.RequestAssignment(ctx, j.contact, request, &j.ports)
 	if err != nil {
 		return p, err
 	}
@@ -132,7 +132,7 @@ func (j *joiner) join(ctx context.Context, p *Plan) (*Plan, error) {
 			return p, err
 		}
 	}
-	if _, err := p.resolveWith(decisions{data: data, table: place.Table()}); err != nil {
+	if _, err := p.resolveWith(decisions{data: data, table: place.TableText()}); err != nil {
 		return p, err
 	}
 	if err := (join.Files{Data: data}).Store(place); err != nil {
@@ -141,17 +141,17 @@ func (j *joiner) join(ctx context.Context, p *Plan) (*Plan, error) {
 	return p.resolveWith(decisions{data: data})
 }
 
-// inviteItself gets a token for a new server that joins with a zoo.cfg, if the cluster accepts this user as an operator.
+// createOwnJoinToken gets a token for a new server that joins with a zoo.cfg, if the cluster accepts this user as an operator.
 // Otherwise, the cluster refuses the server with a message. Other servers get their token together with their place.
-func (j *joiner) inviteItself(ctx context.Context, p *Plan) {
-	if !p.hasZooCfg() || !p.lacksData() {
+func (j *joiner) createOwnJoinToken(ctx context.Context, p *Plan) {
+	if !p.hasZooCfg() || !p.hasNoData() {
 		return
 	}
 	cluster, _, err := j.cluster(ctx, p) // after a failed handshake, the invitation fails
 	if err != nil {
 		return
 	}
-	if token, _, err := p.asked.Token.First(ctx, cluster); err == nil {
+	if token, _, err := p.asked.Token.ForFirstJoin(ctx, cluster); err == nil {
 		j.token = token
 	}
 }
@@ -168,19 +168,19 @@ func (j *joiner) withCurrentMembers(ctx context.Context, p *Plan) *Plan {
 	if err != nil {
 		return p
 	}
-	own := *p.own()
+	own := *p.ownRow()
 	for _, address := range cluster.Addresses() {
 		self, err := cluster.Asker().Self(ctx, address)
 		if err != nil || self.Number == own.ID || len(self.Ensemble()) == 0 {
 			continue
 		}
-		contact := &join.Contact{Cluster: cluster, Self: self}
-		if !contact.Fits(p.Config.Data) {
-			p.Warnings = append(p.Warnings, ignoredCluster(address, p.Config.Data))
+		contact := &join.Seed{Cluster: cluster, Self: self}
+		if !contact.MatchesDataDir(p.Config.Data) {
+			p.Warnings = append(p.Warnings, ignoredJoinWarning(address, p.Config.Data))
 			continue
 		}
 		decided := p.decided
-		decided.table = join.Place{Own: own, Members: self.Ensemble()}.Table()
+		decided.table = join.Assignment{Own: own, Members: self.Ensemble()}.TableText()
 		if current, err := p.resolveWith(decided); err == nil {
 			current.Warnings = p.Warnings
 			j.contact = contact
@@ -190,15 +190,15 @@ func (j *joiner) withCurrentMembers(ctx context.Context, p *Plan) *Plan {
 	return p
 }
 
-// withEarlierCluster returns the plan with which a server rejoins its cluster, or p for any other server.
-func (j *joiner) withEarlierCluster(ctx context.Context, p *Plan) (*Plan, error) {
+// planToRejoin returns the plan with which a server rejoins its cluster, or p for any other server.
+func (j *joiner) planToRejoin(ctx context.Context, p *Plan) (*Plan, error) {
 	warning := p.rejoinWarning()
 	if warning == nil {
 		return p, nil
 	}
-	t, err := config.LoadTable(p.joinFiles().TableBeside())
+	t, err := config.LoadTable(p.joinFiles().TablePathOutsideDataDir())
 	if err != nil {
-		return p, fmt.Errorf("%w\n%s; mount the disk, or start with --join; %s", err, p.lostData(), resetAdvice)
+		return p, fmt.Errorf("%w\n%s; mount the disk, or start with --join; %s", err, p.describeLostData(), resetAdvice)
 	}
 	var addresses []string
 	for _, row := range t.Rows {
@@ -214,8 +214,8 @@ func (j *joiner) withEarlierCluster(ctx context.Context, p *Plan) (*Plan, error)
 	return j.withCurrentMembers(ctx, joining), nil
 }
 
-// configure makes a node follow the named cluster without a vote, and gives it its token.
-func (j *joiner) configure(o *node.Options, given join.GivenToken) error {
+// configureAsNonVoter makes a node follow the named cluster without a vote, and gives it its token.
+func (j *joiner) configureAsNonVoter(o *node.Options, given join.GivenToken) error {
 	nodeoptions.StartAsNonMember(o)
 	if j.contact != nil {
 		o.CheckHello = j.contact.CheckHello

@@ -85,8 +85,8 @@ func TestJoinedServerReturnsWithItsCommand(t *testing.T) {
 	require.ErrorContains(t, err, second.Config.Data+", "+third.Config.Data)
 	require.ErrorContains(t, err, "--data")
 
-	own := third.own()
-	f.Ports = []int{int(own.ServerPort), int(own.LeaderPort), int(own.ClientPort)}
+	own := third.ownRow()
+	f.Ports = []int{int(own.ElectionPort), int(own.LeaderPort), int(own.ClientPort)}
 	require.Equal(t, third.Config.Data, resolveToStart(t, f).Config.Data)
 
 	require.NoError(t, os.RemoveAll(second.Config.Data))
@@ -98,7 +98,7 @@ func TestJoiningServerKeepsItsPorts(t *testing.T) {
 	f := joinNewCluster(t)
 	f.Data = filepath.Join(t.TempDir(), "data")
 	p := resolveToStart(t, f)
-	for _, address := range []string{p.own().ServerAddress(), p.own().LeaderAddress(), p.clientAddress()} {
+	for _, address := range []string{p.ownRow().ElectionAddress(), p.ownRow().LeaderAddress(), p.clientAddress()} {
 		_, err := resolver.Listen(address)
 		require.Error(t, err, "another program can take %s", address)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-var secondOfTwo = join.Place{
-	Own:     config.Row{ID: 2, Host: "127.0.0.1", ServerPort: 4, LeaderPort: 5, ClientPort: 6, Weight: 1},
+var secondOfTwo = join.Assignment{
+	Own:     config.Row{ID: 2, Host: "127.0.0.1", ElectionPort: 4, LeaderPort: 5, ClientPort: 6, Weight: 1},
 	Members: []wire.EnsembleServer{{Number: 1, Host: "127.0.0.1", ElectionPort: 1, QuorumPort: 2, ClientPort: 3}},
 }
 
@@ -30,7 +30,7 @@ func TestJoinedServerStartsAgain(t *testing.T) {
 		if err != nil || p.Config.ID != 2 || p.nodeOptions(zerolog.Nop()).Priority != 7 {
 			t.Fatalf("without %s: %+v, %v", lost, p, err)
 		}
-		p.joinFiles().CopyTableInside()
+		p.joinFiles().CopyTableIntoDataDir()
 		var log bytes.Buffer
 		newReloader(newProcess(p), zerolog.New(&log)).reload()
 		if !strings.Contains(log.String(), "settings reloaded") || strings.Contains(log.String(), "restart") || strings.Count(log.String(), `"level"`) != 1 {

@@ -82,20 +82,20 @@ func (p *Plan) explainLostAddress(err error) error {
 	if !p.Joins() || !ok || op.Addr == nil || !errno.Is(err, syscall.EADDRNOTAVAIL) {
 		return err
 	}
-	own := p.own()
+	own := p.ownRow()
 	if own == nil || !strings.HasPrefix(op.Addr.String(), net.JoinHostPort(own.Host, "")) {
 		return err
 	}
 	return fmt.Errorf("cannot listen on %s: this server has joined with that address, but this machine does not have it; "+
 		"behind NAT, add --all-addresses; "+
 		"if the address has changed, delete %s, start the server again, and run 'zabkeeper node replace' with its new address",
-		op.Addr, p.joinFiles().Tables())
+		op.Addr, p.joinFiles().DescribeTablePaths())
 }
 
-// ignoredJoinFlags warns if a server joins with a zoo.cfg that does not describe it. Operators may pass a member's
+// ignoredJoinFlagWarnings warns if a server joins with a zoo.cfg that does not describe it. Operators may pass a member's
 // zoo.cfg to give the new server its login, but that file also decides the server's number and addresses.
-func (p *Plan) ignoredJoinFlags() config.Problems {
-	own := p.own()
+func (p *Plan) ignoredJoinFlagWarnings() config.Problems {
+	own := p.ownRow()
 	if !p.Joins() || own == nil {
 		return nil
 	}

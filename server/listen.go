@@ -52,7 +52,7 @@ type httpPort struct {
 	plain          string
 	secure         node.HTTPS
 	certificateErr error // why its certificate cannot be used; nil if it can
-	local          bool  // see localOnly
+	local          bool  // see guardAgainstDNSRebinding
 	log            zerolog.Logger
 
 	listeners []net.Listener
@@ -75,7 +75,7 @@ func (h *httpPort) serve(next http.Handler) error {
 	for _, l := range h.listeners {
 		var current http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { (*h.handler.Load()).ServeHTTP(w, r) })
 		if a, ok := l.Addr().(*net.TCPAddr); ok && h.local && a.IP.IsLoopback() {
-			current = localOnly(current, h.log, h.plain, h.secure.Address)
+			current = guardAgainstDNSRebinding(current, h.log, h.plain, h.secure.Address)
 		}
 		go node.ServeHTTP(l, current, h.log, h.ended)
 	}

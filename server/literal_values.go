@@ -11,9 +11,9 @@ import (
 
 // This file warns of values to which other programs give a meaning, but which the server takes literally.
 
-// unexpandedPasswords returns a warning for each token or password of a key store that looks like a reference to a
+// unexpandedVariableWarnings returns a warning for each token or password of a key store that looks like a reference to a
 // variable. The warnings do not quote it, because it is used as it is. For those of users, see placeholderWarnings.
-func unexpandedPasswords(c *config.Config) (warnings config.Problems) {
+func unexpandedVariableWarnings(c *config.Config) (warnings config.Problems) {
 	passwords := map[string]string{"join_token": c.JoinToken}
 	for table, files := range map[string]*config.Certificates{
 		"tls":        &c.TLS.Certificates,
@@ -40,8 +40,8 @@ func unexpandedPasswords(c *config.Config) (warnings config.Problems) {
 	return warnings
 }
 
-// logsNamedDash returns a warning for each log that would go to a file with the name "-".
-func logsNamedDash(c *config.Config) (warnings config.Problems) {
+// dashLogFileWarnings returns a warning for each log that would go to a file with the name "-".
+func dashLogFileWarnings(c *config.Config) (warnings config.Problems) {
 	for _, log := range []struct{ key, file string }{{"log.file", c.Log.File}, {"audit_log", c.AuditLog}} {
 		if filepath.Base(log.file) == "-" {
 			warnings = append(warnings, config.Problem{

@@ -30,25 +30,27 @@ type ownLine struct {
 	learned     bool   // Plan.Table now has the addresses that the other servers dial
 }
 
-func listenAddresses(r *config.Row) string { return r.LeaderAddress() + " " + r.ServerAddress() + "\n" }
+func listenAddresses(r *config.Row) string {
+	return r.LeaderAddress() + " " + r.ElectionAddress() + "\n"
+}
 
-// readOwnLine remembers the addresses that zoo.cfg has for this server. It also remembers whether an earlier run has
+// readOwnServerLine remembers the addresses that zoo.cfg has for this server. It also remembers whether an earlier run has
 // found that the server only listens at those addresses, and that the other servers dial different ones. If an operator
 // has edited the addresses since that run, the finding no longer applies, and the server counts as moved to a new
 // address.
-func (p *Plan) readOwnLine() {
-	if own := p.own(); own != nil {
+func (p *Plan) readOwnServerLine() {
+	if own := p.ownRow(); own != nil {
 		p.ownLine.addresses = listenAddresses(own)
 		stored, _ := textfile.Read(filepath.Join(p.Config.Data, ownLineFile)) // most servers have no such file
 		p.ownLine.listensOnly = string(stored) == p.ownLine.addresses
 	}
 }
 
-// tableDiffers returns a function that compares another server's node table with this server's.
+// tableMismatchHandler returns a function that compares another server's node table with this server's.
 //
 // Before the cluster is bootstrapped, any error from that function stops the server. Afterwards, only a
 // replica.MisconfiguredError does. So in an existing cluster, a changed line means that the server has moved.
-func (p *Plan) tableDiffers(bootstrapping bool) func(zxid.ServerID, string) error {
+func (p *Plan) tableMismatchHandler(bootstrapping bool) func(zxid.ServerID, string) error {
 	t, id, learned := p.Table, p.Config.ID, p.ownLine.learned
 	mayLearn := bootstrapping || p.ownLine.listensOnly
 	return func(server zxid.ServerID, text string) error {
@@ -69,10 +71,10 @@ func (p *Plan) tableDiffers(bootstrapping bool) func(zxid.ServerID, string) erro
 	}
 }
 
-// learnAddress adopts the address that the other servers have for this server, if err contains such an address. It
+// adoptAddressFromPeers adopts the address that the other servers have for this server, if err contains such an address. It
 // reports whether it did.
-func (p *Plan) learnAddress(err error, log zerolog.Logger) bool {
-	c, own := p.Config, p.own()
+func (p *Plan) adoptAddressFromPeers(err error, log zerolog.Logger) bool {
+	c, own := p.Config, p.ownRow()
 	if known, ok := errors.AsType[*config.KnownAsError](err); ok {
 		log.Info().Str("host", known.Host).Msg("zoo.cfg has no address for this server; using the one that the other servers have")
 		own.Host = known.Host
@@ -87,11 +89,11 @@ func (p *Plan) learnAddress(err error, log zerolog.Logger) bool {
 	if c.ListenOnAll {
 		listenHost = ""
 	}
-	c.ServerAddress = net.JoinHostPort(listenHost, strconv.Itoa(int(own.ServerPort)))
+	c.ElectionAddress = net.JoinHostPort(listenHost, strconv.Itoa(int(own.ElectionPort)))
 	c.LeaderAddress = net.JoinHostPort(listenHost, strconv.Itoa(int(own.LeaderPort)))
 	other.Apply(own)
 	p.ownLine.learned = true
-	log.Info().Str("line", own.Server().Line()).Str("listening", c.LeaderAddress+" "+c.ServerAddress).
+	log.Info().Str("line", own.Server().Line()).Str("listening", c.LeaderAddress+" "+c.ElectionAddress).
 		Msg("the other servers have another line for this one, as behind NAT; using theirs, and listening as zoo.cfg says")
 	if err := atomicfile.WriteFile(filepath.Join(c.Data, ownLineFile), []byte(p.ownLine.addresses), 0o644); err != nil {
 		log.Warn().Err(err).Msg("after a restart, this server will take the difference for a move")

@@ -15,18 +15,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/engine"
 )
 
-// listensOn returns the host name or address at which a server listens for other servers, or "" for all addresses.
-func listensOn(m engine.Member) string {
-	host, _, _ := net.SplitHostPort(m.ServerAddress)
+// peerListenHost returns the host name or address at which a server listens for other servers, or "" for all addresses.
+func peerListenHost(m engine.Member) string {
+	host, _, _ := net.SplitHostPort(m.ElectionAddress)
 	return host
 }
 
 // lookupEvery is how often a server looks up its own name.
 const lookupEvery = time.Second
 
-// awaitOwnName waits until DNS has an address for this server's own name. A container can start before its name is in
+// awaitOwnDNSName waits until DNS has an address for this server's own name. A container can start before its name is in
 // DNS.
-func awaitOwnName(ctx context.Context, host string, lookup func(context.Context, string) ([]string, error), log zerolog.Logger) {
+func awaitOwnDNSName(ctx context.Context, host string, lookup func(context.Context, string) ([]string, error), log zerolog.Logger) {
 	for attempt := 0; host != "" && ctx.Err() == nil; attempt++ {
 		addresses, err := lookup(ctx, host)
 		if err == nil {

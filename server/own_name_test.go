@@ -27,7 +27,7 @@ func TestPodWaitsForItsNewAddress(t *testing.T) {
 func TestAdviceForALoopbackNameCoversClients(t *testing.T) {
 	var log strings.Builder
 	lookup := func(context.Context, string) ([]string, error) { return []string{"127.0.1.1"}, nil }
-	awaitOwnName(t.Context(), "zk1", lookup, zerolog.New(&log))
+	awaitOwnDNSName(t.Context(), "zk1", lookup, zerolog.New(&log))
 	require.Contains(t, log.String(), "listen_on_all")
 	require.Contains(t, log.String(), "client_address")
 }
@@ -36,7 +36,7 @@ func TestAdviceForALoopbackNameCoversClients(t *testing.T) {
 func TestOwnNameMayAppearLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
-		awaitOwnName(t.Context(), "zk1", func(context.Context, string) ([]string, error) {
+		awaitOwnDNSName(t.Context(), "zk1", func(context.Context, string) ([]string, error) {
 			if asked++; asked < 5 {
 				return nil, errors.New("no such host")
 			}

@@ -36,8 +36,8 @@ func (in input) settingsSource() protection.Source {
 	return protection.TOML
 }
 
-// newGuard returns the guard of a server that has not changed its data directory yet.
-func (p *process) newGuard(log zerolog.Logger) *protection.Guard {
+// newProtectionGuard returns the guard of a server that has not changed its data directory yet.
+func (p *process) newProtectionGuard(log zerolog.Logger) *protection.Guard {
 	started := p.Config
 	p.lastSettings.Store(started)
 	owner, _ := directoriesOf(started).Owner() // the start reports the error
@@ -59,9 +59,9 @@ func (p *process) newGuard(log zerolog.Logger) *protection.Guard {
 	})
 }
 
-// checkOmissions returns an error if a server with these settings would serve no clients, because they omit one of the due
+// checkRequiredProtections returns an error if a server with these settings would serve no clients, because they omit one of the due
 // protections.
-func (p *Plan) checkOmissions(due protection.Set, rules *access.Rules) error {
+func (p *Plan) checkRequiredProtections(due protection.Set, rules *access.Rules) error {
 	omitted := protectionsOf(p.Config, rules).Omits(due)
 	if omitted == 0 {
 		return nil
@@ -69,7 +69,7 @@ func (p *Plan) checkOmissions(due protection.Set, rules *access.Rules) error {
 	return fmt.Errorf("after a start, the server would serve no clients, because %s", p.settingsSource().Explain(omitted))
 }
 
-// checkStoredProtections is checkOmissions for the protections that the data directory records.
+// checkStoredProtections is checkRequiredProtections for the protections that the data directory records.
 func (p *Plan) checkStoredProtections() error {
 	if _, isUsed := lastVersion(p.Config.Data); !isUsed {
 		return nil
@@ -82,5 +82,5 @@ func (p *Plan) checkStoredProtections() error {
 	if err != nil {
 		return err
 	}
-	return p.checkOmissions(due, rules)
+	return p.checkRequiredProtections(due, rules)
 }

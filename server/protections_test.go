@@ -22,12 +22,12 @@ func openGuarded(t *testing.T, f Flags) (*node.Node, *reloader) {
 	plan, err := new(joiner).resolve(t.Context(), f, Origin{})
 	require.NoError(t, err)
 	p := newProcess(plan)
-	p.guard = p.newGuard(zerolog.Nop())
+	p.guard = p.newProtectionGuard(zerolog.Nop())
 	o, err := p.options(zerolog.Nop())
 	require.NoError(t, err)
 	n, err := node.Open(o)
 	require.NoError(t, err)
-	require.Eventually(t, n.Leads, time.Minute, time.Millisecond)
+	require.Eventually(t, n.IsLeader, time.Minute, time.Millisecond)
 	return n, newReloader(p, zerolog.Nop())
 }
 
@@ -86,7 +86,7 @@ func TestCheckAndReloadNameTheOmission(t *testing.T) {
 
 	writeSettings(t, dir, users+"access_file = 'access.toml'", "['/a']")
 	require.Contains(t, r.reload().Reason, "write 'enforce_auth = []'")
-	require.True(t, r.state().Mistake, "so that no tool restarts it")
+	require.True(t, r.unappliedState().Mistake, "so that no tool restarts it")
 	require.Eventually(t, n.Serving, time.Minute, time.Millisecond, "it still requires logins")
 	require.NoError(t, n.Close())
 

@@ -8,15 +8,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/encryption"
 )
 
-// Reach returns how programs on a server's machine reach its client port. The options are nil unless that port
+// LocalClientEndpoint returns how programs on a server's machine reach its client port. The options are nil unless that port
 // demands TLS of other machines, because the programs also connect to the other servers.
-func (p *Plan) Reach() (address string, options *certificates.Options, err error) {
+func (p *Plan) LocalClientEndpoint() (address string, options *certificates.Options, err error) {
 	address = p.clientAddress()
 	host, port, _ := net.SplitHostPort(address)
 	if isWildcard(host) {
 		host = "localhost"
-		if p.needsOwnHost() {
-			host = p.own().Host
+		if p.certificateExcludesLocalhost() {
+			host = p.ownRow().Host
 		}
 		address = net.JoinHostPort(host, port)
 	}
@@ -24,11 +24,11 @@ func (p *Plan) Reach() (address string, options *certificates.Options, err error
 	return address, options, err
 }
 
-// needsOwnHost reports whether a client would refuse the server's certificate at localhost, and so must use the host in
+// certificateExcludesLocalhost reports whether a client would refuse the server's certificate at localhost, and so must use the host in
 // the server's row. In all other cases localhost is better: behind NAT, the machine may be unable to reach the host in
 // the row, and a client that does reach it may get no admin rights.
-func (p *Plan) needsOwnHost() bool {
-	own := p.own()
+func (p *Plan) certificateExcludesLocalhost() bool {
+	own := p.ownRow()
 	if own == nil || isWildcard(own.Host) || !p.Config.TLS.DemandedOfOthers() {
 		return false
 	}
@@ -46,9 +46,9 @@ func (p *Plan) ProbeTarget() (address string, dial client.Dialer, err error) {
 	return p.clientAddress(), dial, err
 }
 
-// dialledAs returns the host in this server's row, or "" if only the other servers know it.
-func (p *Plan) dialledAs() string {
-	own := p.own()
+// ownHost returns the host in this server's row, or "" if only the other servers know it.
+func (p *Plan) ownHost() string {
+	own := p.ownRow()
 	if own == nil || p.ownLine.listensOnly || net.ParseIP(own.Host).IsUnspecified() {
 		return ""
 	}

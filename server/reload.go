@@ -60,7 +60,7 @@ type reloader struct {
 	logFailure, settingsFailure string
 
 	last    atomic.Pointer[unappliedChanges]  // what the last reload left undone, for other goroutines; never nil
-	applied atomic.Pointer[[]inforce.Setting] // see noteApplied; never nil
+	applied atomic.Pointer[[]inforce.Setting] // see publishAppliedSettings; never nil
 }
 
 // newReloader returns the reloader of a server that has not started yet.
@@ -78,7 +78,7 @@ func newReloader(p *process, log zerolog.Logger) *reloader {
 		logLevel:   p.Config.Log.Level,
 	}
 	r.last.Store(&unappliedChanges{Reload: diagnosis.Reload{SettingAmongUsers: len(p.Config.SASL.MisplacedSettings()) > 0}})
-	r.noteApplied()
+	r.publishAppliedSettings()
 	return r
 }
 
@@ -115,7 +115,7 @@ func (r *reloader) reload() reload.Result {
 	}
 	// Use empty lists instead of nil, so that programs that read the result always find a list.
 	result.Applied = append([]string{}, result.Applied...)
-	result.RestartPending = append([]string{}, r.state().RestartPending...)
+	result.RestartPending = append([]string{}, r.unappliedState().RestartPending...)
 	return result
 }
 
@@ -148,12 +148,12 @@ func (r *reloader) reopenLog() {
 func (r *reloader) reloadSettings() reload.Result {
 	next, err := r.plan.resolve()
 	if err != nil {
-		return r.refuse(err)
+		return r.reportFailure(err)
 	}
 	c := next.Config
 	nextPolicy, err := readPolicy(c)
 	if err != nil {
-		return r.refuse(err)
+		return r.reportFailure(err)
 	}
 	r.settingsFailure = ""
 	for _, warning := range c.SASL.MisplacedSettings() {
@@ -164,13 +164,13 @@ func (r *reloader) reloadSettings() reload.Result {
 	left := findUnapplied(r.plan, next)
 	r.applyPolicy(c, nextPolicy, &result, left)
 	r.applyProtections(next, nextPolicy, &result, left)
-	r.shellFiles.report(&result, left)
-	r.tryKeys(next, &result, left) // last, so that a bad certificate does not delay revoking a password
+	r.shellFiles.reportUnapplied(&result, left)
+	r.validateKeys(next, &result, left) // last, so that a bad certificate does not delay revoking a password
 	if r.setLogLevel(c.Log.Level) {
 		result.Applied = append(result.Applied, "log.level")
 	}
 	r.last.Store(left)
-	r.noteApplied()
+	r.publishAppliedSettings()
 	r.logReloaded(c, result.NotRun)
 	return result
 }
@@ -180,7 +180,7 @@ func (r *reloader) reloadSettings() reload.Result {
 func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *reload.Result, left *unappliedChanges) {
 	inForce := r.plan.policy.Load()
 	changed := changedPolicyKeys(r.logins, c, inForce, next)
-	why := whyRestart(r.plan.Config, c, inForce)
+	why := whyRestartNeeded(r.plan.Config, c, inForce)
 	if why == "" {
 		r.plan.replacePolicy(c, next, r.log)
 		r.logins = c
@@ -201,17 +201,17 @@ func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *re
 func (r *reloader) applyProtections(next *Plan, nextPolicy *policy.Policy, result *reload.Result, left *unappliedChanges) {
 	r.plan.lastSettings.Store(next.Config)
 	r.plan.guard.Reload()
-	if err := next.checkOmissions(r.plan.guard.Due(), nextPolicy.Rules); err != nil {
+	if err := next.checkRequiredProtections(r.plan.guard.Due(), nextPolicy.Rules); err != nil {
 		r.log.Error().Msg(err.Error())
 		left.Mistake = true
 		failReload(result, err.Error())
 	}
 }
 
-// tryKeys fails the reload if a certificate, secret or keytab would prevent the next start. It warns of a certificate
+// validateKeys fails the reload if a certificate, secret or keytab would prevent the next start. It warns of a certificate
 // with which handshakes fail.
-func (r *reloader) tryKeys(next *Plan, result *reload.Result, left *unappliedChanges) {
-	err := next.openKeys()
+func (r *reloader) validateKeys(next *Plan, result *reload.Result, left *unappliedChanges) {
+	err := next.checkKeysLoad()
 	if err == nil {
 		for _, warning := range next.handshakeWarnings() {
 			r.log.Warn().Msg(warning)
@@ -234,7 +234,7 @@ func failReload(result *reload.Result, reason string) {
 }
 
 func (r *reloader) logReloaded(c *config.Config, notRun []string) {
-	if pending := r.state().RestartPending; len(pending) > 0 {
+	if pending := r.unappliedState().RestartPending; len(pending) > 0 {
 		r.log.Warn().Str("settings", strings.Join(pending, ", ")).Msg("restart the server to apply changed settings")
 	}
 	line := r.log.Info().Str("log_level", c.Log.Level)
@@ -246,9 +246,9 @@ func (r *reloader) logReloaded(c *config.Config, notRun []string) {
 
 const unusableKeys = "the server could not start with these files"
 
-// openKeys returns an error if a certificate, secret or keytab of the settings would prevent a start.
-func (p *Plan) openKeys() error {
-	if _, err := nodeoptions.Logins(p.Config); err != nil {
+// checkKeysLoad returns an error if a certificate, secret or keytab of the settings would prevent a start.
+func (p *Plan) checkKeysLoad() error {
+	if _, err := nodeoptions.AuthOptions(p.Config); err != nil {
 		return err
 	}
 	if p.Table == nil { // the server has yet to join
@@ -263,12 +263,12 @@ func (p *Plan) handshakeWarnings() []string {
 	if p.Table == nil { // the server has yet to join
 		return nil
 	}
-	return encryption.HandshakeWarnings(p.Config, p.Table, p.dialledAs())
+	return encryption.HandshakeWarnings(p.Config, p.Table, p.ownHost())
 }
 
-// refuse records and reports a failed reload. A file that cannot be read is retried automatically. A file with mistakes
+// reportFailure records and reports a failed reload. A file that cannot be read is retried automatically. A file with mistakes
 // is read again only at the next signal, because an operator may save it several times while correcting it.
-func (r *reloader) refuse(err error) reload.Result {
+func (r *reloader) reportFailure(err error) reload.Result {
 	left := *r.last.Load()
 	left.Mistake = true
 	r.last.Store(&left)
@@ -301,7 +301,7 @@ func (r *reloader) setLogLevel(name string) bool {
 	return changed
 }
 
-// state returns what the last reload has left undone. Any goroutine but the event loop may call it.
-func (r *reloader) state() diagnosis.Reload {
+// unappliedState returns what the last reload has left undone. Any goroutine but the event loop may call it.
+func (r *reloader) unappliedState() diagnosis.Reload {
 	return r.last.Load().state(r.plan.node.Load())
 }

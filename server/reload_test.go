@@ -72,14 +72,14 @@ func TestResultOfAReload(t *testing.T) {
 				require.Equal(t, c.outcome == reload.Failed, result.Reason != "")
 				require.Equal(t, applied, strings.Join(result.Applied, " "))
 				require.Equal(t, c.pending, strings.Join(result.RestartPending, " "))
-				state := r.state()
+				state := r.unappliedState()
 				require.Equal(t, c.outcome == reload.Failed, state.Failed())
 				require.NotContains(t, fmt.Sprint(state, state.Observations()), "secret")
 			}
 
 			writeSettings(t, dir, c.started, oneRule)
 			require.Equal(t, reload.OK, r.reload().Outcome)
-			state := r.state()
+			state := r.unappliedState()
 			require.Empty(t, state.Observations())
 		})
 	}
@@ -108,7 +108,7 @@ func TestReloadFailsOnAnUnusableCertificate(t *testing.T) {
 	require.Equal(t, reload.Failed, result.Outcome)
 	require.Contains(t, result.Reason, "TLS for clients")
 	require.Equal(t, []string{"sasl.users"}, result.Applied)
-	require.True(t, r.state().Mistake)
+	require.True(t, r.unappliedState().Mistake)
 }
 
 func TestReloadWarnsOfAnotherServersCertificate(t *testing.T) {
@@ -163,7 +163,7 @@ func TestSettingAmongUsersIsReportedUntilItIsMoved(t *testing.T) {
 	dir := t.TempDir()
 	p, r := startedWith(t, writeSettings(t, dir, users+setting, "['/a']"), config.Launch{})
 	status := func() string {
-		state := r.state()
+		state := r.unappliedState()
 		return fmt.Sprint(state, state.Observations())
 	}
 	require.ErrorContains(t, p.Warnings, "move join above")
@@ -214,7 +214,7 @@ func TestReloadWithShellFilesThatWereRun(t *testing.T) {
 			require.Equal(t, []string{"java.env"}, result.NotRun)
 			require.Equal(t, c.pending, strings.Join(result.RestartPending, " "))
 			require.NotContains(t, result.Reason, "secret")
-			state := r.state()
+			state := r.unappliedState()
 			require.Equal(t, c.outcome == reload.Failed, state.Failed())
 			require.False(t, state.Mistake, "a restart cures it")
 

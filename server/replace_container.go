@@ -19,9 +19,9 @@ import (
 
 func (p *Plan) inContainer() bool { return p.origin.Container != nil || zkscripts.InOwnImage() }
 
-// showSteps enables at least the log level info, so that the log shows the steps of a replacement even if a chart has
+// raiseLogLevelToInfo enables at least the log level info, so that the log shows the steps of a replacement even if a chart has
 // chosen a quieter level. The returned function restores the chosen level.
-func showSteps() (restore func()) {
+func raiseLogLevelToInfo() (restore func()) {
 	chosen := zerolog.GlobalLevel()
 	zerolog.SetGlobalLevel(min(chosen, zerolog.InfoLevel))
 	return func() { zerolog.SetGlobalLevel(chosen) }
@@ -46,7 +46,7 @@ func (p *Plan) openAfterDryRun(log zerolog.Logger, openPorts func() error) func(
 			return fmt.Errorf("it could not continue without ZooKeeper: %w. ZooKeeper's data was not changed. "+
 				"Stop no other server; correct this, or put ZooKeeper's image back", failure)
 		}
-		for _, warning := range p.replacementWarnings(survey) {
+		for _, warning := range p.zooKeeperMigrationWarnings(survey) {
 			log.Warn().Msg(warning.String())
 		}
 		if err := atomicfile.WriteFile(p.dryRunPassedFile(), nil, 0o644); err != nil {
@@ -56,10 +56,10 @@ func (p *Plan) openAfterDryRun(log zerolog.Logger, openPorts func() error) func(
 	}
 }
 
-// checkImageLogs returns an error if the directory in the settings has no transaction log of ZooKeeper, but the log
+// checkContainerTxnLogDir returns an error if the directory in the settings has no transaction log of ZooKeeper, but the log
 // directory of a common ZooKeeper image has one. The server would otherwise continue from a snapshot alone, which may
 // be empty. The check is needed when a manifest has its own command, which bypasses config.ChooseContainer.
-func (p *Plan) checkImageLogs() error {
+func (p *Plan) checkContainerTxnLogDir() error {
 	if p.origin.Container != nil {
 		return nil
 	}

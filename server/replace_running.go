@@ -56,9 +56,9 @@ func (p *Plan) awaitZooKeeperEnd(ctx context.Context, limit time.Duration) error
 	}
 }
 
-// checkLateWrites returns an error if this server runs alone, and lacks writes that ZooKeeper has
+// checkNoNewerZooKeeperWrites returns an error if this server runs alone, and lacks writes that ZooKeeper has
 // made after the takeover. A cluster's quorum may depend on a member, so that one always starts.
-func (p *Plan) checkLateWrites() error {
+func (p *Plan) checkNoNewerZooKeeperWrites() error {
 	if len(p.Table.Rows) > 1 {
 		return nil
 	}
@@ -74,8 +74,8 @@ func (p *Plan) watchZooKeeper(ctx context.Context) <-chan error {
 	return directoriesOf(p.Config).WatchLog(ctx)
 }
 
-// explainLock adds advice to the error of a locked directory, and returns any other unchanged.
-func explainLock(err error) error {
+// explainLockedDirError adds advice to the error of a locked directory, and returns any other unchanged.
+func explainLockedDirError(err error) error {
 	if errors.Is(err, vfs.ErrLocked) {
 		return fmt.Errorf("%w (%s)", err, deploymentAdvice)
 	}

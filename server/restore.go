@@ -22,10 +22,10 @@ func PlanRestore(f Flags) (*Plan, error) {
 	if p.Joins() || p.Config.StatefulSet != "" {
 		return nil, errors.New("these are the settings of a server that joins a running cluster; restore with those of a server in a node table")
 	}
-	if p.Table != nil && p.own() != nil && p.own().Observer {
-		return nil, fmt.Errorf("server %d is an observer; restore on a voter", p.own().Number())
+	if p.Table != nil && p.ownRow() != nil && p.ownRow().Observer {
+		return nil, fmt.Errorf("server %d is an observer; restore on a voter", p.ownRow().ConfiguredID())
 	}
-	p.Warnings = append(p.Warnings, p.restoreTarget().ForeignFiles()...)
+	p.Warnings = append(p.Warnings, p.restoreTarget().ForeignFileWarnings()...)
 	return p, datadirs.CheckEmpty(p.dataDirSettings())
 }
 
@@ -54,7 +54,7 @@ func resolveToRestore(f Flags) (*Plan, error) {
 func (p *Plan) warnOfOtherDirectory() {
 	without := p.flags
 	without.Data = ""
-	if other, err := Resolve(without); err == nil && !zkfiles.Same(other.Config.Data, p.Config.Data) && other.Config.Data != p.Config.Data {
+	if other, err := Resolve(without); err == nil && !zkfiles.SameDirectory(other.Config.Data, p.Config.Data) && other.Config.Data != p.Config.Data {
 		p.Warnings = append(p.Warnings, config.Problem{
 			File: cmp.Or(p.flags.Settings, p.flags.ZooCfg),
 			What: fmt.Sprintf("the server's data directory is %s, and not %s", other.Config.Data, p.Config.Data),

@@ -123,10 +123,10 @@ func TestRestoredServerServesNoClientsAlone(t *testing.T) {
 	ports := processes.FreePorts(t, 6)
 	for i := range 3 {
 		options.Members = append(options.Members, engine.Member{
-			ID:            zxid.ServerID(i + 1),
-			Voter:         true,
-			ServerAddress: fmt.Sprint("127.0.0.1:", ports[2*i]),
-			LeaderAddress: fmt.Sprint("127.0.0.1:", ports[2*i+1]),
+			ID:              zxid.ServerID(i + 1),
+			Voter:           true,
+			ElectionAddress: fmt.Sprint("127.0.0.1:", ports[2*i]),
+			LeaderAddress:   fmt.Sprint("127.0.0.1:", ports[2*i+1]),
 		})
 	}
 	n, err := node.Open(options)

@@ -35,8 +35,8 @@ func reportToSystemd(n *node.Node) {
 	}
 }
 
-// tellSystemd reports what a server that does not serve clients yet is waiting for. It also reports the server as ready,
+// setSystemdStatus reports what a server that does not serve clients yet is waiting for. It also reports the server as ready,
 // because an operator may start the other servers only after that.
-func tellSystemd(waiting string) {
+func setSystemdStatus(waiting string) {
 	_, _ = daemon.SdNotify(false, "READY=1\nWATCHDOG=1\nSTATUS=waiting: "+waiting)
 }

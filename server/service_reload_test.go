@@ -39,7 +39,7 @@ func TestReloadTriesUnreadableFilesAgain(t *testing.T) {
 		r.retry()
 		require.Equal(t, 1, strings.Count(log.String(), `"level":"error"`), "%s: %s", name, &log)
 		require.Equal(t, 1, strings.Count(log.String(), "settings reloaded"), "%s: %s", name, &log)
-		require.Zero(t, r.state(), name)
+		require.Zero(t, r.unappliedState(), name)
 		require.NoError(t, r.file.f.Close())
 	}
 }

@@ -15,19 +15,19 @@ import (
 // stackLookupTimeout keeps slow DNS from delaying a start.
 const stackLookupTimeout = 5 * time.Second
 
-// stacks applies Java's preferIPv4Stack to the ports for clients and HTTP, and to those for servers, which listen at
+// ipStacks applies Java's preferIPv4Stack to the ports for clients and HTTP, and to those for servers, which listen at
 // the given address. The latter keep IPv6 if a member has no other address, because it could not reach them.
-func (p *Plan) stacks(serverAddress string, log zerolog.Logger) (clients, servers resolver.Stack) {
+func (p *Plan) ipStacks(electionAddress string, log zerolog.Logger) (clients, servers resolver.Stack) {
 	if !p.Config.PreferIPv4 {
 		return resolver.DualStack, resolver.DualStack
 	}
-	if own, _, err := net.SplitHostPort(serverAddress); err != nil || !isWildcard(own) {
+	if own, _, err := net.SplitHostPort(electionAddress); err != nil || !isWildcard(own) {
 		return resolver.IPv4Stack, resolver.IPv4Stack
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stackLookupTimeout)
 	defer cancel()
 	for _, r := range p.Table.Rows {
-		resolver.Prefetch(r.ServerAddress())
+		resolver.Prefetch(r.ElectionAddress())
 	}
 	for _, r := range p.Table.Rows {
 		found, _ := resolver.Lookup(ctx, r.Host) // a name without an address needs no stack

@@ -77,9 +77,9 @@ type electionRecorder struct {
 }
 
 func (r *electionRecorder) ElectionMessage(*election.Message) { r.messages.Add(1) }
-func (r *electionRecorder) Refused(zxid.ServerID)             {}
+func (r *electionRecorder) OnConnectionRefused(zxid.ServerID) {}
 
-func (r *electionRecorder) PeerHello(h peer.Hello) {
+func (r *electionRecorder) OnPeerHello(h peer.Hello) {
 	if h.Refused != nil && strings.Contains(h.Refused.Error(), "has no token") {
 		r.refusals.Add(1)
 	}
@@ -93,11 +93,11 @@ func TestReturnConnectionNeedsAToken(t *testing.T) {
 		require.NoError(t, err)
 		var got electionRecorder
 		caller, err := peer.Start(peer.Options{
-			Self:        replica.HelperNumbers,
+			Self:        replica.FirstTransientID,
 			Incarnation: [16]byte{1},
-			Row:         fmt.Sprintf("server.%d=127.0.0.1:1:2", replica.HelperNumbers),
+			ServerLine:  fmt.Sprintf("server.%d=127.0.0.1:1:2", replica.FirstTransientID),
 			CallsOnly:   true,
-			Peers:       []addressing.Contact{{ID: 1, Places: []addressing.Place{{ServerAddress: self.Ensemble()[0].ElectionAddress()}}}},
+			Peers:       []addressing.Contact{{ID: 1, Addresses: []addressing.PeerAddresses{{ElectionAddress: self.Ensemble()[0].ElectionAddress()}}}},
 			Handler:     &got,
 		})
 		require.NoError(t, err)
@@ -116,7 +116,7 @@ func startReachableStandalone(t *testing.T, setting string) string {
 	p, err := Resolve(writeOneLine(t, t.TempDir(), "127.0.0.1", "quorumListenOnAllIPs=true\noperators=\n"+setting))
 	require.NoError(t, err)
 	// The file has already decided who may join, so the test can keep the ports on loopback.
-	p.Config.ServerAddress, p.Config.LeaderAddress = p.own().ServerAddress(), p.own().LeaderAddress()
+	p.Config.ElectionAddress, p.Config.LeaderAddress = p.ownRow().ElectionAddress(), p.ownRow().LeaderAddress()
 
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -137,6 +137,6 @@ func startReachableStandalone(t *testing.T, setting string) string {
 }
 
 func holdsZnode(n *node.Node, path string) (exists bool) {
-	n.Locked(func(s *replica.State) { _, exists = s.Tree.Subtree(path) })
+	n.WithStateLocked(func(s *replica.State) { _, exists = s.Tree.Subtree(path) })
 	return exists
 }

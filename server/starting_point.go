@@ -9,17 +9,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/nodeoptions"
 )
 
-// StartingPoint summarizes the state in which a server starts. The server cannot detect a wrong directory or a lost
+// StartSummary summarizes the state in which a server starts. The server cannot detect a wrong directory or a lost
 // option itself, so an operator compares this summary with what they expect. The texts are for people, and may change.
-type StartingPoint struct {
+type StartSummary struct {
 	Directory string `json:"directory"` // absolute
 	Data      string `json:"data"`      // whose data the directory holds
 	Login     string `json:"login"`     // whether clients must log in
 }
 
-// StartingPoint returns what the server would begin with if it started now.
-func (p *Plan) StartingPoint() StartingPoint {
-	return StartingPoint{
+// InitialState returns what the server would begin with if it started now.
+func (p *Plan) InitialState() StartSummary {
+	return StartSummary{
 		Directory: p.Config.Data,
 		Data:      p.describeData(),
 		Login:     p.describeLogin(),
@@ -33,7 +33,7 @@ func (p *Plan) describeData() string {
 	switch {
 	case err != nil: // starting the server, or 'config check', reports the error
 		return "unknown"
-	case p.outdatedFiles() != nil:
+	case p.checkNotOnlyOutdatedFiles() != nil:
 		return "only ZooKeeper's outdated files, which the server does not use"
 	case p.whyNoBootstrap() != nil && len(p.Table.Rows) == 1:
 		return "no data, so the server does not start"
@@ -63,13 +63,13 @@ func (p *Plan) describeLogin() string {
 	return "not required"
 }
 
-// logStartingPoint logs the StartingPoint of a server with a zoo.cfg, because its operator may expect it to continue
+// logStartSummary logs the StartSummary of a server with a zoo.cfg, because its operator may expect it to continue
 // with a ZooKeeper's data.
-func (p *Plan) logStartingPoint(log zerolog.Logger) {
+func (p *Plan) logStartSummary(log zerolog.Logger) {
 	if !p.hasZooCfg() {
 		return
 	}
-	start := p.StartingPoint()
+	start := p.InitialState()
 	log.Info().Str("directory", start.Directory).Str("login", start.Login).
 		Msg("found in the data directory: " + start.Data)
 }

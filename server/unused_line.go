@@ -22,22 +22,22 @@ import (
 // unusedLineFile is in the data directory of a standalone server that has never listened at the host in its server line.
 const unusedLineFile = "unused-line"
 
-// skipUnusableLine removes the only server line of a standalone server from the plan if the line's host is not this
+// skipUnusableServerLine removes the only server line of a standalone server from the plan if the line's host is not this
 // machine, and then returns a warning. A server that has already run with its line keeps it: other servers may have
 // joined since, and the machine may only lack the address for the moment.
-func (p *Plan) skipUnusableLine(ctx context.Context) *config.Problem {
+func (p *Plan) skipUnusableServerLine(ctx context.Context) *config.Problem {
 	c := p.Config
 	if !p.hasZooCfg() || len(p.Table.Rows) != 1 || c.VotersMin < 2 {
 		return nil
 	}
-	own, host := p.own(), p.own().Host
-	if own.ServerPort == 0 || c.ListenOnAll || isWildcard(host) {
+	own, host := p.ownRow(), p.ownRow().Host
+	if own.ElectionPort == 0 || c.ListenOnAll || isWildcard(host) {
 		return nil
 	}
-	if _, err := os.Stat(filepath.Join(c.Data, unusedLineFile)); err != nil && kubernetes.InCluster(c.Data) {
+	if _, err := os.Stat(filepath.Join(c.Data, unusedLineFile)); err != nil && kubernetes.DataDirHasCluster(c.Data) {
 		return nil
 	}
-	if !isElsewhere(ctx, host) {
+	if !isRemoteHost(ctx, host) {
 		return nil
 	}
 	p.Table = config.Standalone(c.ID)
@@ -46,16 +46,16 @@ func (p *Plan) skipUnusableLine(ctx context.Context) *config.Problem {
 		Fix: "correct it if servers or backups on other machines must connect"}
 }
 
-// isElsewhere reports whether a host has no address, or one that this machine does not have.
-func isElsewhere(ctx context.Context, host string) bool {
+// isRemoteHost reports whether a host has no address, or one that this machine does not have.
+func isRemoteHost(ctx context.Context, host string) bool {
 	if _, err := resolver.LookupHost(ctx, host); err != nil {
 		return ctx.Err() == nil
 	}
-	return errno.Is(portIsFree(ctx, net.JoinHostPort(host, "0")), syscall.EADDRNOTAVAIL)
+	return errno.Is(checkPortFree(ctx, net.JoinHostPort(host, "0")), syscall.EADDRNOTAVAIL)
 }
 
-// noteUnusedLine records for the next start whether this one has skipped the server line.
-func noteUnusedLine(dir string, skipped bool) error {
+// recordSkippedServerLine records for the next start whether this one has skipped the server line.
+func recordSkippedServerLine(dir string, skipped bool) error {
 	file := filepath.Join(dir, unusedLineFile)
 	if !skipped {
 		_ = os.Remove(file) // most servers have no such file

@@ -61,7 +61,7 @@ func (l *childList) insert(n *znode) bool {
 
 func (l *childList) remove(n *znode) {
 	chunk, at, found := l.locate(n.name())
-	invariant.Hold(found, "a child is not in its parent's list")
+	invariant.Assert(found, "a child is not in its parent's list")
 	l.chunks.remove(chunk, at)
 	l.count--
 }

@@ -204,15 +204,15 @@ func fullDigest(t *Tree) uint64 {
 			}
 		}
 	}
-	invariant.Hold(found == t.nodes.len(), "the index counts %d nodes but has %d", t.nodes.len(), found)
-	invariant.Hold(found == t.nodes.countNodes(), "the tree has %d nodes, but %d are allocated", found, t.nodes.countNodes())
+	invariant.Assert(found == t.nodes.len(), "the index counts %d nodes but has %d", t.nodes.len(), found)
+	invariant.Assert(found == t.nodes.countNodes(), "the tree has %d nodes, but %d are allocated", found, t.nodes.countNodes())
 	for _, s := range t.sessions {
 		sum += s.digestTerm()
-		invariant.Hold(owned[s.ID] == t.EphemeralBytesOf(s.ID), "session %x owns %d bytes, but counts %d", s.ID, owned[s.ID], t.EphemeralBytesOf(s.ID))
+		invariant.Assert(owned[s.ID] == t.EphemeralBytesOf(s.ID), "session %x owns %d bytes, but counts %d", s.ID, owned[s.ID], t.EphemeralBytesOf(s.ID))
 	}
 	for raw := range t.acls.byRaw {
 		memory += aclMemory(len(raw))
 	}
-	invariant.Hold(memory == t.Bytes(), "the tree takes %d bytes, but counts %d", memory, t.Bytes())
+	invariant.Assert(memory == t.Bytes(), "the tree takes %d bytes, but counts %d", memory, t.Bytes())
 	return sum
 }

@@ -34,7 +34,7 @@ type Image struct {
 
 // BeginImage starts an image of the state at LastApplied. There can be only one at a time.
 func (t *Tree) BeginImage() *Image {
-	invariant.Hold(t.image == nil, "an image is already being taken")
+	invariant.Assert(t.image == nil, "an image is already being taken")
 	img := &Image{tree: t, skipSessions: make(map[uint64]struct{}), header: imageHeader{
 		lastApplied: t.lastApplied, nodes: uint64(t.nodes.len()),
 		sessions: uint64(len(t.sessions)), acls: uint32(len(t.acls.byRaw)), digest: t.Digest(), mirror: t.mirror,
@@ -138,7 +138,7 @@ func (img *Image) emit(dst []byte, n *znode) []byte {
 // the most sessions and nodes that it visits; it visits fewer if they are large. It may run concurrently with readers,
 // but not with Apply.
 func (img *Image) Next(dst []byte, limit int) ([]byte, bool) {
-	invariant.Hold(!img.done, "image is complete or closed")
+	invariant.Assert(!img.done, "image is complete or closed")
 	if len(img.full) > 0 {
 		dst = append(dst, img.full[0]...)
 		img.full[0], img.full = nil, img.full[1:]
@@ -151,7 +151,7 @@ func (img *Image) Next(dst []byte, limit int) ([]byte, bool) {
 	if more {
 		return dst, false
 	}
-	invariant.Hold(img.nodes == img.header.nodes && img.sessions == img.header.sessions,
+	invariant.Assert(img.nodes == img.header.nodes && img.sessions == img.header.sessions,
 		"image wrote %d of %d nodes and %d of %d sessions",
 		img.nodes, img.header.nodes, img.sessions, img.header.sessions)
 	img.Close()

@@ -116,7 +116,7 @@ func (s *nodeStore) add(b *nodeBlock, used int) {
 	if n := len(s.releasedBlocks); n > 0 {
 		number, s.releasedBlocks = s.releasedBlocks[n-1], s.releasedBlocks[:n-1]
 	} else {
-		invariant.Hold(number < 1<<(32-blockBits), "the tree has too many nodes: %d blocks", number)
+		invariant.Assert(number < 1<<(32-blockBits), "the tree has too many nodes: %d blocks", number)
 		s.blocks, s.blockSpaces = append(s.blocks, nil), append(s.blockSpaces, blockSpace{})
 	}
 	b.store = s
@@ -134,7 +134,7 @@ func (s *nodeStore) add(b *nodeBlock, used int) {
 
 // free releases a node. No pointers to it may remain.
 func (s *nodeStore) free(n *znode) {
-	invariant.Hold(n.id != 0, "a node is freed twice")
+	invariant.Assert(n.id != 0, "a node is freed twice")
 	number, slot := uint32(n.id>>blockBits), n.id.slot()
 	text := n.sharedBytes()
 	n.dropExtra()

@@ -22,7 +22,7 @@ func (s *nodeStore) countNodes() (used int) {
 				live++
 			}
 		}
-		invariant.Hold(live == space.used && int(space.slotsEverUsed) == live+len(space.freeSlots),
+		invariant.Assert(live == space.used && int(space.slotsEverUsed) == live+len(space.freeSlots),
 			"a block has %d nodes and %d free slots, counts %d of %d",
 			live, len(space.freeSlots), space.used, space.slotsEverUsed)
 		if space.used < blockNodes {
@@ -33,7 +33,7 @@ func (s *nodeStore) countNodes() (used int) {
 		}
 		used += space.used
 	}
-	invariant.Hold(open == len(s.openBlocks) && vacant == len(s.releasedBlocks) && idle == s.emptyBlocks,
+	invariant.Assert(open == len(s.openBlocks) && vacant == len(s.releasedBlocks) && idle == s.emptyBlocks,
 		"%d blocks with a free slot, %d vacant, %d idle; noted are %d, %d, %d",
 		open, vacant, idle, len(s.openBlocks), len(s.releasedBlocks), s.emptyBlocks)
 	return used

@@ -184,10 +184,10 @@ func (x *pathIndex) insertAll(q *indexQueue, runTasks Together) {
 func (x *pathIndex) remove(n *znode) {
 	h := x.hash(n)
 	s := &x.shards[h>>56]
-	invariant.Hold(s.used > 0, "a node is removed from an empty index")
+	invariant.Assert(s.used > 0, "a node is removed from an empty index")
 	i := s.homeSlot(uint32(h))
 	for s.entries[i].id != n.id {
-		invariant.Hold(s.entries[i].id != 0, "a node is removed that is not in the index")
+		invariant.Assert(s.entries[i].id != 0, "a node is removed that is not in the index")
 		i = s.next(i)
 	}
 	for j := s.next(i); s.entries[j].id != 0; j = s.next(j) {

@@ -139,7 +139,7 @@ func (o *sessionOrder) insert(s *session) {
 
 func (o *sessionOrder) remove(s *session) {
 	chunk, at := o.after(s.ID - 1)
-	invariant.Hold(o.chunks[chunk][at] == s, "a session is not in the session order")
+	invariant.Assert(o.chunks[chunk][at] == s, "a session is not in the session order")
 	o.chunks.remove(chunk, at)
 }
 
@@ -269,7 +269,7 @@ func (t *Tree) endSession(c *change, s *session) []string {
 		paths = append(paths, n.path())
 		t.remove(c, n)
 	}
-	invariant.Hold(s.ephemerals == nil || len(s.ephemerals.nodes) == 0, "session %x still has ephemeral nodes", s.ID)
+	invariant.Assert(s.ephemerals == nil || len(s.ephemerals.nodes) == 0, "session %x still has ephemeral nodes", s.ID)
 	t.preserveSessionInImage(s)
 	t.digest -= s.digestTerm()
 	delete(t.sessions, s.ID)

@@ -69,7 +69,7 @@ func setText[N string | []byte](n *znode, r revision, name N, data []byte) {
 	size := len(name) + len(data)
 	if len(name) == 0 || size > math.MaxInt32-revisionBytes {
 		// Called only on failure, so that the hot path allocates no arguments.
-		invariant.Hold(false, "invalid node size: name %d bytes, data %d bytes", len(name), len(data))
+		invariant.Assert(false, "invalid node size: name %d bytes, data %d bytes", len(name), len(data))
 	}
 	begin := 0
 	isNew, oldBytes := n.nameLen == 0, n.sharedBytes()

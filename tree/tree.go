@@ -146,7 +146,7 @@ func (t *Tree) parentOf(path []byte) *znode {
 func (t *Tree) attach(n *znode) {
 	t.noteTouch(n, false)
 	t.nodes.insert(n)
-	invariant.Hold(t.link(n), "a node is added twice")
+	invariant.Assert(t.link(n), "a node is added twice")
 	t.digest += t.statTerm(n)
 	t.addDataTerm(n)
 	t.quotaAttached(n)
@@ -180,7 +180,7 @@ func (t *Tree) link(n *znode) bool {
 // detach is the inverse of attach. The node's memory and its ACL reference are kept until the transaction ends.
 func (t *Tree) detach(n *znode) {
 	t.noteTouch(n, true)
-	invariant.Hold(n.childCount() == 0, "a node with children is removed")
+	invariant.Assert(n.childCount() == 0, "a node with children is removed")
 	t.preserveInImage(n)
 	t.quotaDetached(n)
 	t.updateTotals(n, -1, -int64(n.dataBytes()), -n.memory())

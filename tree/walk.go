@@ -22,7 +22,7 @@ func (w *walker) next(n *znode) *znode {
 	for ; n.list != 0; n = n.parent() {
 		if siblings := n.siblings(); w.siblings != siblings {
 			chunk, at, found := siblings.locate(n.name())
-			invariant.Hold(found, "a node is not among its parent's children")
+			invariant.Assert(found, "a node is not among its parent's children")
 			*w = walker{siblings, chunk, at}
 		}
 		if w.at++; w.at == len(w.siblings.chunks[w.chunk]) {

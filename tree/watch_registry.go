@@ -123,7 +123,7 @@ func newWatchTable() watchTable {
 
 // add adds modes to a watch and returns those that are new.
 func (t *watchTable) add(id WatcherID, path []byte, mode watchMode) watchMode {
-	invariant.Hold(id < 1<<(64-entryBits), "a watcher id is too large")
+	invariant.Assert(id < 1<<(64-entryBits), "a watcher id is too large")
 	p := t.paths[string(path)]
 	if p == nil {
 		p = &pathWatches{path: string(path)}

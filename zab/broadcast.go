@@ -38,7 +38,7 @@ func (c *Core) Congested() bool { return c.unsynced >= c.opt.WindowBytes || c.ba
 // Propose orders one transaction and returns its zxid. It calls the function 'fill' to append the transaction's bytes
 // to the record.
 func (c *Core) Propose(fill func(dst []byte) []byte) zxid.Zxid {
-	invariant.Hold(c.CanPropose(), "zab: a server proposes while it does not serve")
+	invariant.Assert(c.CanPropose(), "zab: a server proposes while it does not serve")
 	c.propose(c.last+1, record.Transaction, fill)
 	return c.last
 }

@@ -141,8 +141,8 @@ type Core struct {
 
 // New returns the Core of a server that has recovered rec from its disk.
 func New(o Options, rec Recovered) *Core {
-	invariant.Hold(o.Random != nil && o.WindowRecords > 0, "zab: options of server %d are incomplete", o.Self)
-	invariant.Hold(min(o.Timing.Ping, o.Timing.Disk, o.Timing.SyncLimit, o.Timing.InitLimit) > 0,
+	invariant.Assert(o.Random != nil && o.WindowRecords > 0, "zab: options of server %d are incomplete", o.Self)
+	invariant.Assert(min(o.Timing.Ping, o.Timing.Disk, o.Timing.SyncLimit, o.Timing.InitLimit) > 0,
 		"zab: the timing of server %d is incomplete; begin with DefaultTiming", o.Self)
 
 	c := &Core{
@@ -172,7 +172,7 @@ func New(o Options, rec Recovered) *Core {
 		c.tail.append(r)
 		c.noteConfiguration(r)
 	}
-	invariant.Hold(rec.Applied <= rec.Last && rec.Base <= rec.Applied,
+	invariant.Assert(rec.Applied <= rec.Last && rec.Base <= rec.Applied,
 		"zab: server %d recovered base %s, applied %s, last %s", o.Self, rec.Base, rec.Applied, rec.Last)
 	return c
 }

@@ -15,7 +15,7 @@ import (
 func (c *Core) appendRecord(r record.Record) {
 	if !r.Zxid.Follows(c.last) {
 		// Called only on failure, so that the hot path allocates no arguments.
-		invariant.Hold(false, "zab: server %d: record %s does not follow %s", c.opt.Self, r.Zxid, c.last)
+		invariant.Assert(false, "zab: server %d: record %s does not follow %s", c.opt.Self, r.Zxid, c.last)
 	}
 	c.tail.append(r)
 	c.appended = append(c.appended, r)
@@ -34,7 +34,7 @@ func (c *Core) noteConfiguration(r record.Record) {
 		return
 	}
 	cfg, err := DecodeConfiguration(r.Body())
-	invariant.Hold(err == nil, "zab: record %s: %v", r.Zxid, err)
+	invariant.Assert(err == nil, "zab: record %s: %v", r.Zxid, err)
 	c.members.appended(configAt{r.Zxid, cfg})
 	c.event(Event{Kind: MembersProposed, Zxid: r.Zxid})
 }
@@ -142,7 +142,7 @@ func (c *Core) truncateTo(z zxid.Zxid) {
 
 // setCommitted moves the commit point forward to z. If that commits a configuration, it notes so on disk.
 func (c *Core) setCommitted(z zxid.Zxid) {
-	invariant.Hold(z >= c.committed && z <= c.last, "zab: server %d: commit %s, was %s, last %s", c.opt.Self, z,
+	invariant.Assert(z >= c.committed && z <= c.last, "zab: server %d: commit %s, was %s, last %s", c.opt.Self, z,
 		c.committed, c.last)
 	c.committed = z
 	isFirst := c.members.committed.c == nil

@@ -60,7 +60,7 @@ func (c *Core) CheckReconfigure(members []Member) error {
 
 // nextConfiguration returns the configuration with these members, or the reason why it must not be proposed.
 func (c *Core) nextConfiguration(members []Member) (*Configuration, error) {
-	invariant.Hold(c.CanPropose(), "zab: server %d reconfigures while it does not serve", c.opt.Self)
+	invariant.Assert(c.CanPropose(), "zab: server %d reconfigures while it does not serve", c.opt.Self)
 	if c.members.pending() {
 		return nil, ErrReconfigPending // rule one-change-at-a-time
 	}

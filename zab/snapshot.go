@@ -42,7 +42,7 @@ func (c *Core) SnapshotSent(id LinkID, z zxid.Zxid) {
 		return
 	}
 	oldest := c.OldestSnapshotFor(id)
-	invariant.Hold(z >= oldest, "zab: snapshot %s was sent, but the oldest usable one is %s", z, oldest)
+	invariant.Assert(z >= oldest, "zab: snapshot %s was sent, but the oldest usable one is %s", z, oldest)
 	l := c.link(id)
 	l.stage = streaming
 	l.sent = z

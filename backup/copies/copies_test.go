@@ -121,7 +121,7 @@ func (l ledger) identified() ledger {
 	txn := tree.Transaction{
 		Op:         tree.OpMulti,
 		Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
-		Body:       lineage.Identify(l.state().Tree, l.last().Zxid.Epoch(), lineage.ID(l.clock)),
+		Body:       lineage.EpochIDMulti(l.state().Tree, l.last().Zxid.Epoch(), lineage.ID(l.clock)),
 	}
 	return l.with(l.last().Zxid+1, record.Transaction, tree.AppendTransaction(nil, &txn))
 }
@@ -216,7 +216,7 @@ func (l ledger) examine(t *testing.T, dir string, f form, wanted []Mark) Report 
 
 // recordSource replaces the list of epochs by that of a new cluster to which the state was restored.
 func recordSource(state *replica.State) {
-	list := lineage.List{IDs: map[zxid.Epoch]lineage.ID{1: 5, 1200: lineage.ID(state.Chain)}, Replaced: zxid.New(1200, 2), Source: state.TreeHistory()}
+	list := lineage.EpochList{IDs: map[zxid.Epoch]lineage.ID{1: 5, 1200: lineage.ID(state.Chain)}, Replaced: zxid.New(1200, 2), Source: state.TreeHistory()}
 	set := wire.SetDataRequest{Path: []byte(lineage.Path), Data: list.Bytes(), Version: -1}
 	txn := tree.Transaction{Op: tree.OpSetData, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: set.Append(nil)}
 	state.Tree.Apply(state.Zxid+1, &txn, nil, nil, &tree.Result{})

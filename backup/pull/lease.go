@@ -84,9 +84,9 @@ func (l *Lease) invite(ctx context.Context, token replica.Token) (*client.Client
 func createLeaseInvitation(ctx context.Context, session *client.Client, token replica.Token) error {
 	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)
 	defer cancel()
-	_, err := session.Create(ctx, token.Invitation(), nil, client.CreateOptions{
+	_, err := session.Create(ctx, token.InvitationPath(), nil, client.CreateOptions{
 		Mode: client.ModeEphemeral,
-		ACL:  append(client.ReadACL(), replica.ServersOnly()),
+		ACL:  append(client.ReadACL(), replica.SuperUserOnlyACL()),
 	})
 	return err
 }
@@ -97,7 +97,7 @@ func createLeaseInvitation(ctx context.Context, session *client.Client, token re
 func keepInvitation(ctx context.Context, session *client.Client, token replica.Token) {
 	for {
 		var retry <-chan time.Time
-		_, exists, changed, err := session.ExistsW(ctx, token.Invitation())
+		_, exists, changed, err := session.ExistsW(ctx, token.InvitationPath())
 		if err != nil {
 			retry = time.After(leasePause)
 		} else if !exists {

@@ -138,7 +138,7 @@ func addMembers(given []string, members []wire.EnsembleServer) []string {
 		}
 	}
 	for _, m := range members {
-		if m.Number >= replica.HelperNumbers {
+		if m.Number >= replica.FirstTransientID {
 			continue
 		}
 		for _, port := range otherPorts {

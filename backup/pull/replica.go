@@ -132,7 +132,7 @@ func (p *Replica) follow(ctx context.Context) error {
 		pause := pollEvery
 		switch {
 		case len(records) > 0:
-			p.Locked(func(s *replica.State) { _, err = apply(s, records) })
+			p.WithStateLocked(func(s *replica.State) { _, err = apply(s, records) })
 			if err != nil {
 				return err
 			}
@@ -162,8 +162,8 @@ func (r *Reader) poll(ctx context.Context, after wal.Position) (records []record
 	return records, err
 }
 
-// Locked calls f while no record is applied.
-func (p *Replica) Locked(f func(*replica.State)) {
+// WithStateLocked calls f while no record is applied.
+func (p *Replica) WithStateLocked(f func(*replica.State)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f(p.state)

@@ -72,13 +72,13 @@ func TestSurveyThroughAService(t *testing.T) {
 			servers = asker.WithOthers(t.Context(), asker.Servers(t.Context(), servers))
 			var numbers []uint32
 			for _, row := range servers {
-				numbers = append(numbers, row.Number)
+				numbers = append(numbers, row.ID)
 				if s.outside && row.Advertised {
 					continue
 				}
-				require.Equal(t, row.Number == 1, row.Role.Leads(), name)
+				require.Equal(t, row.ID == 1, row.Role.Leads(), name)
 				if !s.earlier {
-					require.EqualValues(t, row.Number, row.Connections, name)
+					require.EqualValues(t, row.ID, row.Connections, name)
 				}
 			}
 			require.ElementsMatch(t, []uint32{1, 2, 3}, numbers, name)

@@ -45,7 +45,7 @@ func (ms *Membership) Format(ctx context.Context) (FormatReport, error) {
 	case leader == nil || leader.Self == nil:
 		report.Obstacles = []string{"no leader answers; if there is one, name its address with --server"}
 	case leader.Self.NextFormat == nil:
-		report.Obstacles = []string{fmt.Sprintf("server %d leads, and runs an earlier version", leader.Number)}
+		report.Obstacles = []string{fmt.Sprintf("server %d leads, and runs an earlier version", leader.ID)}
 	default:
 		for _, obstacle := range leader.Self.NextFormat.Obstacles {
 			report.Obstacles = append(report.Obstacles, wording.PrintableLine(obstacle))
@@ -63,7 +63,7 @@ func (r *FormatReport) addFullDisks(members []diagnosis.Server) {
 		if s.Self == nil || s.Foreign || !slices.ContainsFunc(s.Self.Observations, isFull) {
 			continue
 		}
-		if obstacle := formats.FullDisk(s.Number); !slices.Contains(r.Obstacles, obstacle) {
+		if obstacle := formats.FullDisk(s.ID); !slices.Contains(r.Obstacles, obstacle) {
 			r.Obstacles = append(r.Obstacles, obstacle)
 		}
 	}

@@ -100,7 +100,7 @@ func (check *StopCheck) Ask(ctx context.Context, server string) (*StopAnswer, er
 func (check *StopCheck) restartRisks(ctx context.Context, number uint32) (risks []StopWarning) {
 	const correctFirst = "may not come back after a restart, so correct its files first; "
 	hasMistake := slices.ContainsFunc(check.Servers, func(s diagnosis.Server) bool {
-		return s.Number == number && s.Reload() != nil && s.Reload().Mistake
+		return s.ID == number && s.Reload() != nil && s.Reload().Mistake
 	})
 	if hasMistake {
 		risks = append(risks, StopWarning{diagnosis.ReloadFailed, correctFirst + "its last reload has found a mistake, which its log names"})
@@ -294,7 +294,7 @@ func (check *StopCheck) number(ctx context.Context, id string) uint32 {
 		return self.Number
 	}
 	if i := slices.IndexFunc(check.Servers, func(s diagnosis.Server) bool { return SameAddress(ctx, s.Address, check.server) }); i >= 0 {
-		return check.Servers[i].Number
+		return check.Servers[i].ID
 	}
 	return 0
 }

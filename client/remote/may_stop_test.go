@@ -12,8 +12,8 @@ func TestMayStopWarnsOfACertificateThatItCannotVerify(t *testing.T) {
 	untrusted := diagnosis.Find(diagnosis.TLSFailed, "unknown authority")
 	down := diagnosis.Find(diagnosis.ServerDown, "connection refused")
 	check := StopCheck{Servers: []diagnosis.Server{
-		{Number: 1, Role: diagnosis.Unknown, Failure: &untrusted},
-		{Number: 2, Role: diagnosis.Down, Failure: &down},
+		{ID: 1, Role: diagnosis.Unknown, Failure: &untrusted},
+		{ID: 2, Role: diagnosis.Down, Failure: &down},
 	}}
 	require.Contains(t, check.restartRisks(t.Context(), 1)[0].Text, "unknown authority")
 	require.Empty(t, check.restartRisks(t.Context(), 2))

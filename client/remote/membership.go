@@ -236,7 +236,7 @@ func (ms *Membership) addressesOf(ctx context.Context, names []string) ([]string
 		if err != nil {
 			return nil, err
 		}
-		at := slices.IndexFunc(known, func(r MemberRow) bool { return ms.isNamed(r.Number, name) && r.Clients != "" })
+		at := slices.IndexFunc(known, func(r MemberRow) bool { return ms.isNamed(r.ID, name) && r.Clients != "" })
 		if at < 0 {
 			return nil, fmt.Errorf("no server %s has joined; start it with 'zabkeeper serve --join'", name)
 		}

@@ -14,7 +14,7 @@ import (
 
 // MemberRow is a member, or a server that has joined without being one.
 type MemberRow struct {
-	Number  uint32 `json:"number"`
+	ID      uint32 `json:"number"`
 	Clients string `json:"clients,omitempty"`
 	Member  string `json:"member"` // voter, observer or no
 	Role    string `json:"role,omitempty"`
@@ -34,7 +34,7 @@ func (ms *Membership) survey(ctx context.Context, contact *Self) []diagnosis.Ser
 	})
 	members := slices.DeleteFunc(asker.WithOthers(ctx, given), func(s diagnosis.Server) bool { return s.Member == nil })
 	slices.SortFunc(members, func(a, b diagnosis.Server) int {
-		return cmp.Compare(ms.shown(a.Number), ms.shown(b.Number))
+		return cmp.Compare(ms.shown(a.ID), ms.shown(b.ID))
 	})
 	return members
 }
@@ -56,7 +56,7 @@ func (ms *Membership) List(ctx context.Context) ([]MemberRow, error) {
 	var rows []MemberRow
 	leader := &self.ServerStatus
 	for _, s := range asked {
-		r := MemberRow{Number: s.Number, Clients: ms.Asker.addressOf(s.Member), Member: "voter", Role: string(diagnosis.Down)}
+		r := MemberRow{ID: s.ID, Clients: ms.Asker.addressOf(s.Member), Member: "voter", Role: string(diagnosis.Down)}
 		if s.Member.Observer {
 			r.Member = "observer"
 		}
@@ -69,7 +69,7 @@ func (ms *Membership) List(ctx context.Context) ([]MemberRow, error) {
 			if s.Self.Mode == "leader" && s.Self.Epoch >= leader.Epoch {
 				leader = &s.Self.ServerStatus
 			}
-		case s.Role == diagnosis.Unknown && s.Number == self.Leader && hasQuorum(self.Phase):
+		case s.Role == diagnosis.Unknown && s.ID == self.Leader && hasQuorum(self.Phase):
 			r.Role = "leader"
 		case s.Role == diagnosis.Unknown:
 			r.Role = "unknown"
@@ -80,8 +80,8 @@ func (ms *Membership) List(ctx context.Context) ([]MemberRow, error) {
 		if follower.Member {
 			continue
 		}
-		r := MemberRow{Number: follower.Number, Member: "no", Role: "catching up", Zxid: follower.Zxid}
-		if follower.Number >= memberlist.HelperNumbers {
+		r := MemberRow{ID: follower.Number, Member: "no", Role: "catching up", Zxid: follower.Zxid}
+		if follower.Number >= memberlist.FirstTransientID {
 			r.Role = "backup or other command"
 		} else if follower.UpToDate {
 			r.Role = "waits to be added"

@@ -19,7 +19,7 @@ func (a Asker) judgeAdvertised(ctx context.Context, contact *Self, servers []dia
 		if !s.Advertised {
 			continue
 		}
-		s.Foreign = s.Self != nil && (s.Self.Number != s.Number || !contact.SameCluster(selfOf(s)))
+		s.Foreign = s.Self != nil && (s.Self.Number != s.ID || !contact.SameCluster(selfOf(s)))
 		if s.Foreign || s.Role == diagnosis.Down {
 			missed = append(missed, s)
 		}
@@ -30,7 +30,7 @@ func (a Asker) judgeAdvertised(ctx context.Context, contact *Self, servers []dia
 	outside := a.isOutside(ctx, servers)
 	leader := diagnosis.Leader(servers)
 	for _, s := range missed {
-		runs := knownToRun(s.Number, leader, servers)
+		runs := knownToRun(s.ID, leader, servers)
 		switch {
 		case s.Foreign && (outside || runs):
 			markUnreached(s, "from here, its address leads to another server")
@@ -70,7 +70,7 @@ func knownToRun(number uint32, leader *diagnosis.Server, servers []diagnosis.Ser
 // markUnreached marks a member as unreachable, and discards any reply that another server gave at its address.
 func markUnreached(s *diagnosis.Server, why string) {
 	*s = diagnosis.Server{
-		Number:     s.Number,
+		ID:         s.ID,
 		Address:    s.Address,
 		Member:     s.Member,
 		Role:       diagnosis.Unknown,

@@ -40,7 +40,7 @@ func (a Asker) Server(ctx context.Context, address string) diagnosis.Server {
 	}
 	describe(cmp.Or(s.Self.Srvr, reply), &s)
 	s.Clock = diagnosis.CompareClock(s.Self, asked, time.Now())
-	s.Number = s.Self.Number
+	s.ID = s.Self.Number
 	if s.Role == diagnosis.NotServing { // srvr has not said why
 		s.Problem = cmp.Or(s.Self.Trouble, s.Self.Why, s.Problem)
 		s.Version = s.Self.Version
@@ -98,12 +98,12 @@ func (a Asker) addGuests(ctx context.Context, servers []diagnosis.Server) []diag
 	for _, f := range leader.Self.Followers {
 		line, err := wire.ParseEnsembleServer(f.Row)
 		if !f.Member && err == nil && a.addressOf(&line) != "" { // the follower of a backup has no such port
-			guests = append(guests, diagnosis.Server{Number: f.Number, Address: a.addressOf(&line)})
+			guests = append(guests, diagnosis.Server{ID: f.Number, Address: a.addressOf(&line)})
 		}
 	}
 	leader.Guests = slices.DeleteFunc(a.askAll(ctx, guests), func(s diagnosis.Server) bool {
 		// From here, the address may lead to another server.
-		return s.Self == nil || s.Self.Number != s.Number || s.Self.Cluster != leader.Self.Cluster
+		return s.Self == nil || s.Self.Number != s.ID || s.Self.Cluster != leader.Self.Cluster
 	})
 	return servers
 }
@@ -123,7 +123,7 @@ func (a Asker) askAll(ctx context.Context, servers []diagnosis.Server) []diagnos
 				asked[i] = a.bypassBalancer(ctx, &known, s)
 				return
 			}
-			s.Number = cmp.Or(known.Number, s.Number)
+			s.ID = cmp.Or(known.ID, s.ID)
 			s.IsZero = known.IsZero
 			s.Member = known.Member
 			s.Advertised = known.Advertised
@@ -152,7 +152,7 @@ func (a Asker) bypassBalancer(ctx context.Context, known *diagnosis.Server, othe
 		return other
 	}
 	s := a.Server(ctx, own.Address)
-	s.Number = own.Number
+	s.ID = own.Number
 	s.Member = known.Member
 	s.Advertised = true
 	return s
@@ -165,10 +165,10 @@ func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagn
 	// may now lead to a member that already has a row for its advertised address. That row is dropped below.
 	given := map[uint32]bool{}
 	for _, s := range asked {
-		given[s.Number] = given[s.Number] || !s.Advertised && s.Member == nil && s.Self != nil
+		given[s.ID] = given[s.ID] || !s.Advertised && s.Member == nil && s.Self != nil
 	}
 	asked = slices.DeleteFunc(slices.Clone(asked), func(s diagnosis.Server) bool {
-		return s.Unreached != "" || s.Advertised && given[s.Number]
+		return s.Unreached != "" || s.Advertised && given[s.ID]
 	})
 	contact := contactOf(asked)
 	lines := contact.Ensemble()
@@ -179,14 +179,14 @@ func (a Asker) WithOthers(ctx context.Context, asked []diagnosis.Server) []diagn
 		s := findMember(ctx, asked, m, members)
 		switch {
 		case s != nil:
-			s.Number = m.Number // a server that is down cannot tell its number, so take it from the members
+			s.ID = m.Number // a server that is down cannot tell its number, so take it from the members
 			s.Address = cmp.Or(s.Address, m.ClientAddress())
 			s.Member = line
 		case m.ClientPort == 0 || m.OnlyLocal(members):
 			others = append(others,
-				diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: line, Role: diagnosis.Unknown, OutOfReach: true})
+				diagnosis.Server{ID: m.Number, Address: m.ClientAddress(), Member: line, Role: diagnosis.Unknown, OutOfReach: true})
 		default:
-			others = append(others, diagnosis.Server{Number: m.Number, Address: m.ClientAddress(), Member: line, Advertised: true})
+			others = append(others, diagnosis.Server{ID: m.Number, Address: m.ClientAddress(), Member: line, Advertised: true})
 		}
 	}
 	all := slices.Concat(asked, a.askAll(ctx, others))
@@ -211,10 +211,10 @@ func contactOf(servers []diagnosis.Server) *Self {
 
 // findMember returns the server that is the member m, or nil.
 func findMember(ctx context.Context, servers []diagnosis.Server, m *wire.EnsembleServer, members []wire.EnsembleServer) *diagnosis.Server {
-	i := slices.IndexFunc(servers, func(s diagnosis.Server) bool { return s.Number == m.Number })
+	i := slices.IndexFunc(servers, func(s diagnosis.Server) bool { return s.ID == m.Number })
 	if i < 0 && !m.OnlyLocal(members) {
 		i = slices.IndexFunc(servers, func(s diagnosis.Server) bool {
-			return s.Number == 0 && SameAddress(ctx, s.Address, m.ClientAddress())
+			return s.ID == 0 && SameAddress(ctx, s.Address, m.ClientAddress())
 		})
 	}
 	if i < 0 {

@@ -15,11 +15,11 @@ import (
 // command, such as 'zabkeeper node add'.
 func (a Asker) WithLeader(ctx context.Context, rows, table []diagnosis.Server) []diagnosis.Server {
 	followed := diagnosis.Followed(rows)
-	if diagnosis.Leader(rows) != nil || followed == 0 || slices.ContainsFunc(table, func(s diagnosis.Server) bool { return s.Number == followed }) {
+	if diagnosis.Leader(rows) != nil || followed == 0 || slices.ContainsFunc(table, func(s diagnosis.Server) bool { return s.ID == followed }) {
 		return rows
 	}
 	for _, member := range a.WithOthers(ctx, rows) {
-		if member.Number == followed && !member.OutOfReach {
+		if member.ID == followed && !member.OutOfReach {
 			return append(rows, member)
 		}
 	}
@@ -65,7 +65,7 @@ func Outage(servers []diagnosis.Server) error {
 		return errors.New("the restored cluster waits for its other voters")
 	}
 	if leader := diagnosis.UnreachedLeader(servers); leader != nil {
-		return fmt.Errorf("server %d leads, but cannot be reached from here", serverzero.Shown(leader.Number, diagnosis.HasZero(servers)))
+		return fmt.Errorf("server %d leads, but cannot be reached from here", serverzero.Shown(leader.ID, diagnosis.HasZero(servers)))
 	}
 	if !slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Role != role.Follower || !s.IsZooKeeper() }) {
 		return errors.New("a ZooKeeper here follows a server that is not in this list; name all servers of its ensemble")
@@ -84,8 +84,8 @@ func (a Asker) WithMembers(ctx context.Context, servers, table []diagnosis.Serve
 	if len(table) > 1 && !knowsMembers && !hasLeader {
 		var others []diagnosis.Server
 		for _, row := range table {
-			if row.Number == own.Number || SameAddress(ctx, row.Address, own.Address) {
-				own.Number = row.Number
+			if row.ID == own.ID || SameAddress(ctx, row.Address, own.Address) {
+				own.ID = row.ID
 			} else {
 				others = append(others, row)
 			}

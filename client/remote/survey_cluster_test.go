@@ -44,21 +44,21 @@ func TestClientPortsOnLoopback(t *testing.T) {
 
 // A standalone server may listen where the machine's settings expect a member.
 func TestStatusKeepsAnotherServerApartFromTheTable(t *testing.T) {
-	table := []diagnosis.Server{{Number: 1, Address: "127.0.0.1:2181"}, {Number: 2, Address: "127.0.0.1:2182"}}
+	table := []diagnosis.Server{{ID: 1, Address: "127.0.0.1:2181"}, {ID: 2, Address: "127.0.0.1:2182"}}
 	asker := Asker{Timeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, io.EOF }}
-	own := diagnosis.Server{Number: 1, Address: "localhost:2181", Role: role.Standalone, Self: &diagnosis.Self{}}
+	own := diagnosis.Server{ID: 1, Address: "localhost:2181", Role: role.Standalone, Self: &diagnosis.Self{}}
 	if servers := asker.WithMembers(t.Context(), []diagnosis.Server{own}, table); len(servers) != 1 {
 		t.Errorf("it has asked %+v", servers)
 	}
 }
 
 func TestFollowersAreBelievedAboutALeaderThatHangsUp(t *testing.T) {
-	follower := diagnosis.Server{Number: 1, Role: role.Follower, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Leader: 2}}}
+	follower := diagnosis.Server{ID: 1, Role: role.Follower, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Leader: 2}}}
 	for cause, want := range map[error]string{
 		errHungUp:            "server 2 leads, but cannot be reached from here",
 		syscall.ECONNREFUSED: "no server leads",
 	} {
-		leader := diagnosis.Server{Number: 2, Role: diagnosis.Down, Failure: new(failureOf(cause))}
+		leader := diagnosis.Server{ID: 2, Role: diagnosis.Down, Failure: new(failureOf(cause))}
 		require.ErrorContains(t, Outage([]diagnosis.Server{follower, leader}), want)
 	}
 }

@@ -98,8 +98,8 @@ func TestLeaderNamesTheMembers(t *testing.T) {
 		"server.3=127.0.0.1:13:23:participant;127.0.0.1:3",
 	}
 	servers := []diagnosis.Server{
-		{Number: 1, Role: diagnosis.NotServing, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Members: members}}},
-		{Number: 2, Role: role.Leader, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Members: members[:2]}}},
+		{ID: 1, Role: diagnosis.NotServing, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Members: members}}},
+		{ID: 2, Role: role.Leader, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Members: members[:2]}}},
 	}
 	if got := contactOf(servers).Ensemble(); len(got) != 2 {
 		t.Errorf("with a leader: got %v", got)

@@ -4,9 +4,9 @@ package invariant
 
 import "fmt"
 
-// Hold panics unless ok is true. On hot paths, call it without args, because they would be
+// Assert panics unless ok is true. On hot paths, call it without args, because they would be
 // allocated even if ok is true.
-func Hold(ok bool, format string, args ...any) {
+func Assert(ok bool, format string, args ...any) {
 	if !ok {
 		panic("broken invariant: " + fmt.Sprintf(format, args...))
 	}

@@ -26,11 +26,11 @@ To keep that, see "The way back to ZooKeeper" in zabkeeper's documentation, docs
 
 // writeFence durably fences the files of a standalone ZooKeeper, whose logs have the given end. It
 // changes nothing if they have grown since they were read.
-func (o *Options) writeFence(end zkfiles.End) error {
+func (o *Options) writeFence(end zkfiles.LogEnd) error {
 	if end.Advance(o.logs(), func(*zookeeper.Transaction) {}) != end {
 		return o.stillRuns()
 	}
-	text := fmt.Appendf(nil, fenceText, o.Place.Data, end.NextLog())
+	text := fmt.Appendf(nil, fenceText, o.DataDirs.Data, end.NextLogName())
 	err := vfs.WriteFile(o.fileSystemFor(o.logs()), o.fenceFile(), text)
 	if err == nil {
 		err = o.blockNextLog(end)
@@ -44,8 +44,8 @@ func (o *Options) writeFence(end zkfiles.End) error {
 
 // blockNextLog puts a directory where ZooKeeper would create its next log. That stops a ZooKeeper
 // that runs, but has written nothing since its start.
-func (o *Options) blockNextLog(end zkfiles.End) error {
-	next := filepath.Join(o.logs(), end.NextLog())
+func (o *Options) blockNextLog(end zkfiles.LogEnd) error {
+	next := filepath.Join(o.logs(), end.NextLogName())
 	if _, err := o.fs().Stat(next); err != nil { // ZooKeeper may have begun that log before a crash
 		if err := o.fileSystemFor(o.logs()).MkdirAll(next); err != nil {
 			return err
@@ -58,7 +58,7 @@ func (o *Options) blockNextLog(end zkfiles.End) error {
 func (o *Options) removeBlocks() error {
 	names, err := o.fs().List(o.logs())
 	for _, name := range names {
-		if path := filepath.Join(o.logs(), name); strings.HasPrefix(name, "log.") && zkfiles.IsBlock(o.fs(), path) {
+		if path := filepath.Join(o.logs(), name); strings.HasPrefix(name, "log.") && zkfiles.IsFenceDirectory(o.fs(), path) {
 			err = errors.Join(err, o.fs().Remove(path))
 		}
 	}

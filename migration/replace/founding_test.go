@@ -46,14 +46,14 @@ func testFounding(t *testing.T, differ bool) {
 			last = follower.last
 		}
 		require.NoError(t, follower.log.Close())
-		all[i], ports[i] = &Options{Place: follower.Place, Disk: follower.Disk, Log: follower.Log}, []net.Listener{listen(t), listen(t)}
+		all[i], ports[i] = &Options{DataDirs: follower.DataDirs, Disk: follower.Disk, Log: follower.Log}, []net.Listener{listen(t), listen(t)}
 	}
 	ended := make(chan error, 2)
 	for i, o := range all {
 		self, other := zxid.ServerID(i+1), zxid.ServerID(2-i)
-		at := addressing.Place{ServerAddress: ports[1-i][0].Addr().String(), LeaderAddress: ports[1-i][1].Addr().String()}
+		at := addressing.PeerAddresses{ElectionAddress: ports[1-i][0].Addr().String(), LeaderAddress: ports[1-i][1].Addr().String()}
 		e := &Ensemble{Tick: time.Second, Leader: func(zxid.ServerID) {}, Network: peer.Options{Self: self, Log: zerolog.Nop(),
-			ServerListener: ports[i][0], LeaderListener: ports[i][1], Peers: []addressing.Contact{{ID: other, Places: []addressing.Place{at}}}}}
+			ServerListener: ports[i][0], LeaderListener: ports[i][1], Peers: []addressing.Contact{{ID: other, Addresses: []addressing.PeerAddresses{at}}}}}
 		for n := range 3 {
 			e.Members = append(e.Members, zab.Member{ID: zxid.ServerID(n + 1), Voter: true, Vote: quorum.Vote{Weight: 1}})
 		}

@@ -28,7 +28,7 @@ const watchEvery = 250 * time.Millisecond
 
 // recordedEnd returns where ZooKeeper's log ended at the takeover. The result ok is false for the
 // member of an ensemble, and if the takeover has recorded no end.
-func (p Place) recordedEnd() (end zkfiles.End, ok bool) {
+func (p DataDirs) recordedEnd() (end zkfiles.LogEnd, ok bool) {
 	text, _ := os.ReadFile(filepath.Join(p.Data, replacedFile)) // most servers have replaced nothing
 	_, record, _ := bytes.Cut(text, []byte("\n"))
 	ok = json.Unmarshal(record, &end) == nil
@@ -36,7 +36,7 @@ func (p Place) recordedEnd() (end zkfiles.End, ok bool) {
 }
 
 // CheckLateWrites returns an error if ZooKeeper has changed znodes after this server took its place.
-func (p Place) CheckLateWrites() error {
+func (p DataDirs) CheckLateWrites() error {
 	end, ok := p.recordedEnd()
 	if !ok || !exists(filepath.Join(p.Data, datadir.IdentityFile)) {
 		return nil
@@ -61,12 +61,14 @@ func changesZnodes(txn *zookeeper.Transaction) bool {
 
 // WatchLog returns a channel that gets an error if ZooKeeper's log grows before ctx ends, or has
 // late writes already. The channel is nil if there is no log to watch.
-func (p Place) WatchLog(ctx context.Context) <-chan error {
+func (p DataDirs) WatchLog(ctx context.Context) <-chan error {
 	end, ok := p.recordedEnd()
 	if !ok {
 		return nil
 	}
-	advance := func(from zkfiles.End) zkfiles.End { return from.Advance(p.logs(), func(*zookeeper.Transaction) {}) }
+	advance := func(from zkfiles.LogEnd) zkfiles.LogEnd {
+		return from.Advance(p.logs(), func(*zookeeper.Transaction) {})
+	}
 	end = advance(end)
 	grown := make(chan error, 1)
 	go func() {
@@ -84,6 +86,6 @@ func (p Place) WatchLog(ctx context.Context) <-chan error {
 	return grown
 }
 
-func (p Place) stillRuns() error {
+func (p DataDirs) stillRuns() error {
 	return fmt.Errorf("ZooKeeper still runs, because its log in %s grows; stop it first", p.logs())
 }

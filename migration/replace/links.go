@@ -62,7 +62,7 @@ func (l *links) open(e *Ensemble, newDraft func() (*draft, error)) (err error) {
 	l.events, l.failed, l.ended = make(chan func(*server), eventsMax), make(chan error, 1), make(chan struct{})
 	l.linked, l.problems = make(map[zxid.ServerID]zab.LinkID), make(map[zxid.ServerID]linkProblem)
 	l.silences.byLink = make(map[zab.LinkID]time.Duration)
-	o.Handler, o.Greet, l.ensemble, l.newDraft = l, l.greet, e, newDraft
+	o.Handler, o.CheckHello, l.ensemble, l.newDraft = l, l.greet, e, newDraft
 	l.transport, err = peer.Start(o)
 	return err
 }
@@ -140,8 +140,8 @@ func fetchedAfter(m *zab.Message) zxid.Zxid {
 // ElectionMessage implements peer.Handler.
 func (l *links) ElectionMessage(*election.Message) {}
 
-// Refused implements peer.Handler.
-func (l *links) Refused(id zxid.ServerID) {
+// OnConnectionRefused implements peer.Handler.
+func (l *links) OnConnectionRefused(id zxid.ServerID) {
 	l.post(func(*server) { l.problems[id] = linkProblem{text: "is not running"} })
 }
 
@@ -176,9 +176,9 @@ func (s *server) handleMemberMismatch(mismatch error) {
 	}
 }
 
-// PeerHello implements peer.Handler. The hello shows whether a server at one of the ensemble's addresses already
+// OnPeerHello implements peer.Handler. The hello shows whether a server at one of the ensemble's addresses already
 // belongs to the new cluster.
-func (l *links) PeerHello(hello peer.Hello) {
+func (l *links) OnPeerHello(hello peer.Hello) {
 	if hello.Refused == nil {
 		l.post(func(s *server) { s.elections.dropZooKeeper(hello.Server) })
 	}
@@ -242,8 +242,8 @@ func (l *links) LinkDown(id zab.LinkID, _ error) {
 // DialFailed implements peer.Handler.
 func (l *links) DialFailed(zxid.ServerID, bool) {}
 
-// Messages implements peer.Handler.
-func (l *links) Messages(id zab.LinkID, all []*zab.Message) {
+// OnMessages implements peer.Handler.
+func (l *links) OnMessages(id zab.LinkID, all []*zab.Message) {
 	l.post(func(*server) { delete(l.silences.byLink, id) })
 	for _, message := range all {
 		switch message.Kind {
@@ -270,10 +270,10 @@ func (l *links) Messages(id zab.LinkID, all []*zab.Message) {
 }
 
 // addressesOf returns where another server listens; nil if it is not a member.
-func (e *Ensemble) addressesOf(id zxid.ServerID) []addressing.Place {
+func (e *Ensemble) addressesOf(id zxid.ServerID) []addressing.PeerAddresses {
 	for _, p := range e.Network.Peers {
 		if p.ID == id {
-			return p.Places
+			return p.Addresses
 		}
 	}
 	return nil

@@ -121,7 +121,7 @@ func reconfigured(z int64, members string) standin.Packet {
 type ensemble struct {
 	*Options
 	z             *zooKeeper
-	found         zkfiles.Found        // of the files before
+	found         zkfiles.LoadSummary  // of the files before
 	leaders       <-chan zxid.ServerID // receives the ZooKeeper that serves the clients
 	quorumAddress string               // where followers connect to the stand-in
 	end           func()
@@ -143,7 +143,7 @@ func start(t *testing.T, id zxid.ServerID, answer func(standin.Vote) standin.Vot
 	require.NoError(t, err)
 	e := &Ensemble{Tick: time.Second, Leader: func(id zxid.ServerID) { leaders <- id },
 		Network: peer.Options{Self: standInID, Log: zerolog.Nop(), ServerListener: own[0], LeaderListener: own[1],
-			Peers: []addressing.Contact{{ID: id, Places: []addressing.Place{{ServerAddress: z.votes.Addr().String(), LeaderAddress: z.quorum.Addr().String()}}}}}}
+			Peers: []addressing.Contact{{ID: id, Addresses: []addressing.PeerAddresses{{ElectionAddress: z.votes.Addr().String(), LeaderAddress: z.quorum.Addr().String()}}}}}}
 	for n := range 3 {
 		e.Members = append(e.Members, zab.Member{ID: zxid.ServerID(n + 1), Voter: true, Vote: quorum.Vote{Weight: 1}})
 	}
@@ -214,7 +214,7 @@ func follow(t *testing.T, id zxid.ServerID) {
 	if !got[epoch] || !got[epoch+1] {
 		t.Errorf("acknowledged: %v", got)
 	}
-	stored := &Options{Place: fixture.Place, Log: fixture.Log} // the server uses its own
+	stored := &Options{DataDirs: fixture.DataDirs, Log: fixture.Log} // the server uses its own
 	_, after, err := stored.load()
 	current, _ := os.ReadFile(filepath.Join(folder(fixture.Data), currentEpochFile))
 	if err != nil || after.Zxid != epoch+1 || after.Sessions != before.Sessions+2 || string(current) != "1" {
@@ -268,7 +268,7 @@ func TestLend(t *testing.T) {
 	if _, err := conversation.Receive(); err == nil {
 		t.Error("the stand-in still leads")
 	}
-	stored := &Options{Place: fixture.Place, Log: fixture.Log}
+	stored := &Options{DataDirs: fixture.DataDirs, Log: fixture.Log}
 	want, _, err := stored.load()
 	if err != nil || got.Tree().Digest() != want.Tree.Digest() {
 		t.Errorf("the ZooKeeper has another tree (%v)", err)

@@ -22,13 +22,13 @@ func newLoginLog(log zerolog.Logger) *loginLog {
 	return &loginLog{ownRefused: limited(), callerRefused: limited(), other: limited()}
 }
 
-// noteOwn logs why this server could not log in at an address.
-func (l *loginLog) noteOwn(address string, err error) {
+// logOwnFailure logs why this server could not log in at an address.
+func (l *loginLog) logOwnFailure(address string, err error) {
 	l.ownRefused.Warn().Str("address", address).Err(err).Msg("cannot log in to another server")
 }
 
-// noteCaller logs why a caller was not admitted, unless it has only hung up.
-func (l *loginLog) noteCaller(err error) {
+// logRefusedCaller logs why a caller was not admitted, unless it has only hung up.
+func (l *loginLog) logRefusedCaller(err error) {
 	const message = "refused a caller on a port for servers"
 	if errors.Is(err, peerlogin.ErrRefused) {
 		l.callerRefused.Warn().Err(err).Msg(message)

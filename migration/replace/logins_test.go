@@ -106,10 +106,10 @@ func TestFailedLoginsAreLoggedOnce(t *testing.T) {
 	var out bytes.Buffer
 	log := newLoginLog(zerolog.New(&out))
 	for range 10 {
-		log.noteCaller(errors.New("hung up"))
-		log.noteCaller(peerlogin.ErrSkipped)
-		log.noteCaller(peerlogin.ErrRefused)
-		log.noteOwn("zk1:3888", peerlogin.ErrRefused)
+		log.logRefusedCaller(errors.New("hung up"))
+		log.logRefusedCaller(peerlogin.ErrSkipped)
+		log.logRefusedCaller(peerlogin.ErrRefused)
+		log.logOwnFailure("zk1:3888", peerlogin.ErrRefused)
 	}
 	assert.Equal(t, 3, strings.Count(out.String(), "\n"))
 	assert.NotContains(t, out.String(), "hung up")

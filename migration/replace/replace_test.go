@@ -28,7 +28,7 @@ func stoppedZooKeeper(t *testing.T, fsys vfs.FS, version string) *Options {
 	t.Helper()
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(folder(dir), os.DirFS("../../storage/zkfiles/testdata/"+version)))
-	return &Options{Place: Place{Data: dir}, Log: zerolog.Nop(),
+	return &Options{DataDirs: DataDirs{Data: dir}, Log: zerolog.Nop(),
 		Disk:   disk.Options{FS: fsys, Dir: dir, Server: 1, SegmentBytes: segmentBytes, SnapshotsKept: 3},
 		Member: zab.Member{ID: 1, Voter: true, Vote: quorum.Vote{Weight: 1}}}
 }
@@ -136,7 +136,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 	for at, done := 0, false; !done; at++ {
 		mem, n := copyToMemory(t, opts), 0
 		opts.Disk.FS = vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
-			if op.Changes() {
+			if op.ModifiesDisk() {
 				n++
 			}
 			if n > at {

@@ -31,15 +31,15 @@ import (
 // idleStandIn returns a stand-in that replaces server 2 of three. Its loop does not run, so the test has to run its events.
 func idleStandIn(t *testing.T) *server {
 	t.Helper()
-	srv := &server{Options: &Options{Place: Place{Data: t.TempDir()}, Log: zerolog.Nop()}, ensemble: &Ensemble{Tick: time.Second},
+	srv := &server{Options: &Options{DataDirs: DataDirs{Data: t.TempDir()}, Log: zerolog.Nop()}, ensemble: &Ensemble{Tick: time.Second},
 		began: time.Now()}
 	srv.Disk.Server = standInID
 	for n := range 3 {
 		srv.ensemble.Members = append(srv.ensemble.Members, zab.Member{ID: zxid.ServerID(n + 1), Voter: true, Vote: quorum.Vote{Weight: 1}})
 	}
-	silent := addressing.Place{ServerAddress: listen(t).Addr().String(), LeaderAddress: listen(t).Addr().String()}
+	silent := addressing.PeerAddresses{ElectionAddress: listen(t).Addr().String(), LeaderAddress: listen(t).Addr().String()}
 	srv.ensemble.Network = peer.Options{Self: standInID, Log: srv.Log, ServerListener: listen(t), LeaderListener: listen(t),
-		Peers: []addressing.Contact{{ID: 1, Places: []addressing.Place{silent}}}}
+		Peers: []addressing.Contact{{ID: 1, Addresses: []addressing.PeerAddresses{silent}}}}
 	srv.core = standin.New(standin.Options{Self: standInID, Members: srv.ensemble.Members}, standin.Disk{})
 	srv.ctx, srv.stop = context.WithCancel(t.Context())
 	require.NoError(t, srv.open())
@@ -154,7 +154,7 @@ func TestWaitingServerOnlyAsksForVotes(t *testing.T) {
 func TestRefusalReasonIsKept(t *testing.T) {
 	srv := idleStandIn(t)
 	for _, h := range []peer.Hello{{Server: 1}, {Server: 1, Refused: refusal.Errorf("other rows")}, {Server: 1}} {
-		srv.links.PeerHello(h)
+		srv.links.OnPeerHello(h)
 	}
 	for !strings.Contains(srv.links.problems[1].text, "other rows") {
 		(<-srv.links.events)(srv)
@@ -219,9 +219,9 @@ func TestReadsOnce(t *testing.T) {
 	const otherID = 3
 	addressMismatch := &replica.MisconfiguredError{Err: errors.New("known as a")}
 	network := func(self, to zxid.ServerID, own, others []net.Listener) peer.Options {
-		at := addressing.Place{ServerAddress: others[0].Addr().String(), LeaderAddress: others[1].Addr().String()}
+		at := addressing.PeerAddresses{ElectionAddress: others[0].Addr().String(), LeaderAddress: others[1].Addr().String()}
 		return peer.Options{Self: self, TableHash: uint64(self), Log: zerolog.Nop(), ServerListener: own[0], LeaderListener: own[1],
-			Peers: []addressing.Contact{{ID: to, Places: []addressing.Place{at}}}}
+			Peers: []addressing.Contact{{ID: to, Addresses: []addressing.PeerAddresses{at}}}}
 	}
 	here, there := []net.Listener{listen(t), listen(t)}, []net.Listener{listen(t), listen(t)}
 	other := &links{}

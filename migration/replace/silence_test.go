@@ -50,11 +50,11 @@ func (s *server) closesLinkWithin(d time.Duration) bool {
 func linkedStandIn(t *testing.T) (*server, zab.LinkID) {
 	srv := idleStandIn(t)
 	srv.state = newState(tree.NewLoader().Tree())
-	at := addressing.Place{
-		ServerAddress: srv.ensemble.Network.ServerListener.Addr().String(),
-		LeaderAddress: srv.ensemble.Network.LeaderListener.Addr().String(),
+	at := addressing.PeerAddresses{
+		ElectionAddress: srv.ensemble.Network.ServerListener.Addr().String(),
+		LeaderAddress:   srv.ensemble.Network.LeaderListener.Addr().String(),
 	}
-	network := peer.Options{Self: 1, Peers: []addressing.Contact{{ID: standInID, Places: []addressing.Place{at}}}}
+	network := peer.Options{Self: 1, Peers: []addressing.Contact{{ID: standInID, Addresses: []addressing.PeerAddresses{at}}}}
 	other := &links{}
 	require.NoError(t, other.open(&Ensemble{Network: network}, nil))
 	t.Cleanup(func() { _ = other.close() })
@@ -66,7 +66,7 @@ func linkedStandIn(t *testing.T) (*server, zab.LinkID) {
 func TestOnlyASilentLinkIsClosed(t *testing.T) {
 	srv, link := linkedStandIn(t)
 	for range 3 {
-		srv.links.Messages(link, []*zab.Message{{Kind: statusKind, Payload: []byte("{}")}})
+		srv.links.OnMessages(link, []*zab.Message{{Kind: statusKind, Payload: []byte("{}")}})
 		require.False(t, srv.closesLinkWithin(4*time.Second))
 	}
 	require.Len(t, srv.core.Situation().Replaced, 2)
@@ -80,7 +80,7 @@ func TestCopyIsBoundedByItsProgress(t *testing.T) {
 	srv.busy = srv.links.requestHistory(&standin.Work{Copy: 1}, 0)
 	require.True(t, srv.busy)
 	for range 3 {
-		srv.links.Messages(link, []*zab.Message{{Kind: zab.Arriving}})
+		srv.links.OnMessages(link, []*zab.Message{{Kind: zab.Arriving}})
 		require.False(t, srv.closesLinkWithin(4*time.Second))
 	}
 	require.True(t, srv.closesLinkWithin(2*time.Second))
@@ -106,7 +106,7 @@ func (f slowFile) WriteAt(p []byte, at int64) (int, error) {
 // TestOwnSlowDiskClosesNoLink: otherwise, a large history would be copied again and again.
 func TestOwnSlowDiskClosesNoLink(t *testing.T) {
 	srv, link := linkedStandIn(t)
-	srv.Place = stoppedZooKeeper(t, vfs.OS{}, "3.9.6").Place
+	srv.DataDirs = stoppedZooKeeper(t, vfs.OS{}, "3.9.6").DataDirs
 	require.True(t, srv.links.requestHistory(&standin.Work{Copy: 1}, 0))
 	sink, err := srv.links.SnapshotBegin(link, 0, 0)
 	require.NoError(t, err)

@@ -22,7 +22,7 @@ const dataBytesMax = 15 << 20
 
 // Survey is what a server would find in ZooKeeper's files.
 type Survey struct {
-	zkfiles.Found
+	zkfiles.LoadSummary
 	// Schemes maps each scheme that occurs in an ACL to one znode that has or had such an ACL.
 	Schemes map[string]string
 	// LongLists holds the znodes whose lists of children would be too long for clients, each with the size of its list
@@ -110,7 +110,7 @@ func (s *compatibilityScanner) verdict() error {
 	var large, long error
 	if len(s.large) > 0 {
 		large = fmt.Errorf("znodes have more than %d MiB of data, which clients could not read or write any more: %s; "+
-			"make them smaller, or delete them", dataBytesMax>>20, zkfiles.Sample(slices.Sorted(maps.Keys(s.large))))
+			"make them smaller, or delete them", dataBytesMax>>20, zkfiles.DescribeFirstPaths(slices.Sorted(maps.Keys(s.large))))
 	}
 	if s.longACL != "" {
 		long = fmt.Errorf("the ACL of %s has more than %d entries; shorten it, and restart ZooKeeper", s.longACL, tree.ACLEntriesMax)

@@ -79,8 +79,8 @@ func TestClosedFilesWithALostACL(t *testing.T) {
 	var log bytes.Buffer
 	opts.Log = zerolog.New(&log)
 	crash := errors.New("a crash after the first snapshot and the fence")
-	interrupted := &datadir.Beginning{Fill: func(d *datadir.Dir) error {
-		return errors.Join(os.WriteFile(filepath.Join(d.SnapDir(), "snapshot.0000000100000000"), nil, 0o600), opts.writeFence(zkfiles.End{Zxid: 1 << 40}), crash)
+	interrupted := &datadir.InitialContent{Fill: func(d *datadir.Dir) error {
+		return errors.Join(os.WriteFile(filepath.Join(d.SnapDir(), "snapshot.0000000100000000"), nil, 0o600), opts.writeFence(zkfiles.LogEnd{Zxid: 1 << 40}), crash)
 	}}
 	if err := datadir.Create(opts.Disk.FS, opts.Disk.Dir, datadir.Options{ServerID: 1}, interrupted); !errors.Is(err, crash) {
 		t.Fatal(err)

@@ -48,7 +48,7 @@ func (s *server) carryOut(w *standin.Work) error {
 func (s *server) completeHeaders() {
 	dir, err := s.Find()
 	if err == nil {
-		err = dir.CompleteHeaders()
+		err = dir.WriteMissingHeaders()
 	}
 	if err != nil {
 		s.Log.Warn().Err(err).Msg("could not check or complete the header of a log; if that log is empty, remove it before you start " +
@@ -173,7 +173,7 @@ func (s *server) install(received *history) error {
 	}
 	own, err := s.Find()
 	if err == nil && s.last > received.last {
-		err = own.Undo(int64(received.last))
+		err = own.HideFilesAfter(int64(received.last))
 	}
 	if err != nil {
 		return err

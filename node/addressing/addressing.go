@@ -10,12 +10,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Stored returns a member of a configuration in the log. The second result is false, and the first is zero, if it has no
+// ParseMember returns a member of a configuration in the log. The second result is false, and the first is zero, if it has no
 // addresses, as a server without a node table does.
-func Stored(m *zab.Member) (wire.EnsembleServer, bool) { return Announced(m.Line()) }
+func ParseMember(m *zab.Member) (wire.EnsembleServer, bool) { return ParseServerLine(m.Line()) }
 
-// Announced is like Stored, but for the line in a server's hello.
-func Announced(line string) (wire.EnsembleServer, bool) {
+// ParseServerLine is like ParseMember, but for the line in a server's hello.
+func ParseServerLine(line string) (wire.EnsembleServer, bool) {
 	s, err := wire.ParseEnsembleServer(line)
 	return s, err == nil
 }
@@ -23,11 +23,11 @@ func Announced(line string) (wire.EnsembleServer, bool) {
 // Contact is a server to connect to.
 type Contact struct {
 	ID zxid.ServerID
-	// Places holds the addresses at which the server may be reached. Several are tried in turn, because the node table
+	// Addresses holds the addresses at which the server may be reached. Several are tried in turn, because the node table
 	// and the configuration in the log may differ while servers move. A server without an address is never dialled, and
 	// gets its messages on a connection that it opens.
-	Places []Place
+	Addresses []PeerAddresses
 }
 
-// Place has the addresses of a server's two ports for other servers, as "host:port". Names are resolved for every dial.
-type Place struct{ ServerAddress, LeaderAddress string }
+// PeerAddresses has the addresses of a server's two ports for other servers, as "host:port". Names are resolved for every dial.
+type PeerAddresses struct{ ElectionAddress, LeaderAddress string }

@@ -13,9 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/clients"
 )
 
-// text returns an entry in ZooKeeper's format: time, level, and the non-empty fields separated by tabs. Values are
+// formatText returns an entry in ZooKeeper's format: time, level, and the non-empty fields separated by tabs. Values are
 // escaped, so that they cannot forge another field or line, or control the reader's terminal.
-func text(e *clients.Audited) string {
+func formatText(e *clients.Audited) string {
 	level := "INFO"
 	if e.Result == clients.Failure {
 		level = "ERROR"
@@ -37,7 +37,7 @@ func text(e *clients.Audited) string {
 	return b.String()
 }
 
-func asJSON(e *clients.Audited) string {
+func formatJSON(e *clients.Audited) string {
 	line, err := json.Marshal(e)
 	if err != nil {
 		return "" // cannot fail: the entry has only strings and a time

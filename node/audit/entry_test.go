@@ -14,11 +14,11 @@ func TestFieldsCannotForgeOthers(t *testing.T) {
 		Operation: "delete", Result: clients.Failure}
 	const want = "2026-01-31 12:34:56,000 ERROR audit.Log4jAuditLogger: " +
 		"user=\uFFFD[31mred result=success\uFFFD\uFFFD\toperation=delete\tresult=failure\n"
-	if got := text(e); got != want {
+	if got := formatText(e); got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
 
 func TestJSONCannotControlTheTerminal(t *testing.T) {
-	require.Contains(t, asJSON(&clients.Audited{User: "a\u009b\u202e"}), `"a\u009b\u202e"`)
+	require.Contains(t, formatJSON(&clients.Audited{User: "a\u009b\u202e"}), `"a\u009b\u202e"`)
 }

@@ -35,7 +35,7 @@ func (w retryingWriter) Write(p []byte) (written int, err error) {
 			w.wait.retries = 0
 			return written, nil
 		}
-		if !errno.LacksSpace(err) || w.wait.retries == spaceRetries {
+		if !errno.IsDiskFull(err) || w.wait.retries == spaceRetries {
 			return written, err
 		}
 		w.wait.retries++

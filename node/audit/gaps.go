@@ -16,9 +16,9 @@ var (
 	errNoSpace  = errors.New("the server needs the remaining disk space for its data; rotate the file, and move the old one to another disk")
 )
 
-// gaps counts the entries that are missing from the log, and reports them at a bounded rate. Only the goroutine that writes
+// lostEntries counts the entries that are missing from the log, and reports them at a bounded rate. Only the goroutine that writes
 // the log calls its methods.
-type gaps struct {
+type lostEntries struct {
 	path   string
 	report func(error)
 	total  atomic.Uint64
@@ -29,7 +29,7 @@ type gaps struct {
 }
 
 // add notes that entries were lost.
-func (g *gaps) add(count int, cause error) {
+func (g *lostEntries) add(count int, cause error) {
 	if count == 0 {
 		return
 	}
@@ -42,7 +42,7 @@ func (g *gaps) add(count int, cause error) {
 }
 
 // flush reports the entries that were lost since the last report, if there are any.
-func (g *gaps) flush() {
+func (g *lostEntries) flush() {
 	g.quietUntil = nil
 	if g.unreported == 0 {
 		return

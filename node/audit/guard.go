@@ -11,9 +11,9 @@ const (
 	measureBytes = 256 << 10
 )
 
-// guard keeps the log from filling the disk of the server's data.
-type guard struct {
-	mustYield atomic.Pointer[func() bool] // see Log.YieldWhen
+// diskSpaceGuard keeps the log from filling the disk of the server's data.
+type diskSpaceGuard struct {
+	mustYield atomic.Pointer[func() bool] // see Log.DropEntriesWhen
 
 	// Only the goroutine that writes the log uses these:
 	yields     bool
@@ -22,7 +22,7 @@ type guard struct {
 }
 
 // admits reports whether an entry of this length may be written.
-func (g *guard) admits(now time.Time, length int) bool {
+func (g *diskSpaceGuard) admits(now time.Time, length int) bool {
 	mustYield := g.mustYield.Load()
 	if mustYield != nil && (g.bytes >= measureBytes || now.Sub(g.measuredAt) >= measureEvery) {
 		g.yields = (*mustYield)()

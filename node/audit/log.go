@@ -21,8 +21,8 @@ const queuedMax = 100_000
 type Log struct {
 	path  string
 	json  bool
-	gaps  gaps
-	guard guard
+	gaps  lostEntries
+	guard diskSpaceGuard
 	space spaceWait
 
 	mu      sync.Mutex
@@ -51,12 +51,12 @@ func Open(path string, json bool, report func(error)) (*Log, error) {
 // Path returns the path of the file.
 func (l *Log) Path() string { return l.path }
 
-// Lost returns how many entries the log has dropped, or failed to write.
-func (l *Log) Lost() uint64 { return l.gaps.total.Load() }
+// LostEntries returns how many entries the log has dropped, or failed to write.
+func (l *Log) LostEntries() uint64 { return l.gaps.total.Load() }
 
-// YieldWhen makes the log drop new entries while the function returns true, because its disk is needed for other files. The
+// DropEntriesWhen makes the log drop new entries while the function returns true, because its disk is needed for other files. The
 // function may block.
-func (l *Log) YieldWhen(mustYield func() bool) { l.guard.mustYield.Store(&mustYield) }
+func (l *Log) DropEntriesWhen(mustYield func() bool) { l.guard.mustYield.Store(&mustYield) }
 
 // Add queues an entry and returns at once.
 func (l *Log) Add(e *clients.Audited) {
@@ -125,7 +125,7 @@ func (l *Log) run() {
 
 // write appends entries to the file. It returns how many of them it has lost, and why.
 func (l *Log) write(batch []clients.Audited) (lost int, cause error) {
-	if l.moved() {
+	if l.wasRotated() {
 		if err := l.reopen(); err != nil {
 			return len(batch), err
 		}
@@ -135,9 +135,9 @@ func (l *Log) write(batch []clients.Audited) (lost int, cause error) {
 	for i := range batch {
 		line := ""
 		if l.json {
-			line = asJSON(&batch[i])
+			line = formatJSON(&batch[i])
 		} else {
-			line = text(&batch[i])
+			line = formatText(&batch[i])
 		}
 		if !l.guard.admits(now, len(line)) {
 			lost, cause = len(batch)-i, errNoSpace
@@ -151,9 +151,9 @@ func (l *Log) write(batch []clients.Audited) (lost int, cause error) {
 	return lost, cause
 }
 
-// moved reports whether the path no longer leads to the open file. That happens when the log is rotated, which is done
+// wasRotated reports whether the path no longer leads to the open file. That happens when the log is rotated, which is done
 // by renaming it.
-func (l *Log) moved() bool {
+func (l *Log) wasRotated() bool {
 	now, err := os.Stat(l.path)
 	if err != nil {
 		return errors.Is(err, os.ErrNotExist)
@@ -176,8 +176,8 @@ func (l *Log) reopen() error {
 	return nil
 }
 
-// Own returns an entry for an operation of the server itself.
-func Own(operation, result string) *clients.Audited {
+// ServerEntry returns an entry for an operation of the server itself.
+func ServerEntry(operation, result string) *clients.Audited {
 	return &clients.Audited{Time: time.Now(), User: UserName(), Operation: operation, Result: result}
 }
 

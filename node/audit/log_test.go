@@ -28,10 +28,10 @@ func TestAYieldingLogKeepsItsFileAndReportsOnceAMinute(t *testing.T) {
 		l, err := Open(path, false, func(err error) { reports <- err })
 		require.NoError(t, err)
 		var full atomic.Bool
-		l.YieldWhen(full.Load)
+		l.DropEntriesWhen(full.Load)
 		addEachSecond := func(count int) {
 			for range count {
-				l.Add(Own("create", clients.Success))
+				l.Add(ServerEntry("create", clients.Success))
 				time.Sleep(time.Second)
 			}
 		}
@@ -39,7 +39,7 @@ func TestAYieldingLogKeepsItsFileAndReportsOnceAMinute(t *testing.T) {
 		full.Store(true)
 		addEachSecond(50)
 		require.Equal(t, 3, linesOf(t, path))
-		require.EqualValues(t, 50, l.Lost())
+		require.EqualValues(t, 50, l.LostEntries())
 		require.Len(t, reports, 1)
 		require.ErrorContains(t, <-reports, path+" has lost 1 entry")
 
@@ -56,15 +56,15 @@ func TestALargeBatchYieldsMidway(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "audit.log")
 	l, err := Open(path, false, func(error) {})
 	require.NoError(t, err)
-	l.YieldWhen(func() bool {
+	l.DropEntriesWhen(func() bool {
 		info, err := os.Stat(path)
 		return err != nil || info.Size() > 1<<20
 	})
 	for range 1000 {
-		l.Add(Own(strings.Repeat("x", 10_000), clients.Success))
+		l.Add(ServerEntry(strings.Repeat("x", 10_000), clients.Success))
 	}
 	require.NoError(t, l.Close())
 	written := linesOf(t, path)
 	require.InDelta(t, 120, written, 20)
-	require.EqualValues(t, 1000-written, l.Lost())
+	require.EqualValues(t, 1000-written, l.LostEntries())
 }

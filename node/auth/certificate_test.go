@@ -142,7 +142,7 @@ func TestCertificates(t *testing.T) {
 	p := providers(t, Options{X509: true})
 	conn := handshake(t, config(want), *bob)
 	secured := func(p *Providers, c *Connection) []string {
-		ids, err := p.Secured(c)
+		ids, err := p.CertificateIdentities(c)
 		if err != nil {
 			t.Errorf("refused: %v", err)
 		}
@@ -167,7 +167,7 @@ func TestCertificates(t *testing.T) {
 	anybody := config(tls.RequireAnyClientCert)
 	anybody.ClientCAs = nil
 	unverified := handshake(t, anybody, *issue(t, pkix.RDNSequence{name(oidCN, "bob")}, nil))
-	if ids, err := p.Secured(unverified); !errors.Is(err, ErrRefused) || ids != nil {
+	if ids, err := p.CertificateIdentities(unverified); !errors.Is(err, ErrRefused) || ids != nil {
 		t.Errorf("an unverified certificate: %v, %v", ids, err)
 	}
 	if ids, err := p.Identify("x509", nil, fromClient); !errors.Is(err, ErrRefused) || ids != nil {

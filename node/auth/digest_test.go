@@ -23,7 +23,7 @@ func TestPlaceholderIsNoPasswordOfTheSuperUser(t *testing.T) {
 		require.NoError(t, err)
 		ids, err := p.Identify("digest", []byte(c.login), &Connection{})
 		require.Equal(t, c.admits, err == nil, c.login)
-		require.Equal(t, c.admits, IsSuper(ids), c.login)
+		require.Equal(t, c.admits, IsSuperUser(ids), c.login)
 		require.Equal(t, c.detected, IsPlaceholderDigest("SHA1", id), c.login)
 	}
 	require.True(t, IsPlaceholderDigest("SHA1", "super:${DIGEST}"))

@@ -23,5 +23,7 @@ func (e ensemble) Identify(name []byte, _ *Connection) ([]tree.Identity, error) 
 	return nil, fmt.Errorf("%w: the client wants ensemble %q, but this is %q", ErrElsewhere, name, []string(e))
 }
 
-// AnyEnsemble reports whether clients may use any name for this ensemble.
-func (p *Providers) AnyEnsemble() bool { return slices.Contains(p.opt.Ensemble, anyEnsemble) }
+// AcceptsAnyEnsembleName reports whether clients may use any name for this ensemble.
+func (p *Providers) AcceptsAnyEnsembleName() bool {
+	return slices.Contains(p.opt.Ensemble, anyEnsemble)
+}

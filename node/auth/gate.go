@@ -11,17 +11,17 @@ import (
 // web page and admin commands. Access lists apply after it.
 type Gate struct {
 	Logins    *Providers
-	Operators Operators
+	Operators AdminAddresses
 }
 
-// Need is what a client wants to do.
-type Need uint8
+// Action is what a client wants to do.
+type Action uint8
 
-// The values of Need. UseTree and Manage include Connect.
+// The values of Action. UseTree and Manage include Connect.
 const (
-	Connect Need = iota // reach the point where it can log in
-	UseTree             // read or change znodes, or see their names
-	Manage              // what only operators may do
+	Connect Action = iota // reach the point where it can log in
+	UseTree               // read or change znodes, or see their names
+	Manage                // what only operators may do
 )
 
 // RefusalError says why a client is not admitted. The variables below are its only values, so that each cause can be logged
@@ -55,30 +55,30 @@ type Port struct {
 }
 
 // Admit returns why a client with these identities may not do something, or nil if it may.
-func (g Gate) Admit(need Need, c *Connection, ids []tree.Identity) *RefusalError {
+func (g Gate) Admit(need Action, c *Connection, ids []tree.Identity) *RefusalError {
 	if c.Internal {
 		return nil
 	}
 	if c.RemoteNeedsTLS && c.TLS == nil && !c.IsLocal() {
 		return ErrPlainRemotely
 	}
-	if refusal := c.checkPortDemands(); refusal != nil {
+	if refusal := c.checkTLSRequirements(); refusal != nil {
 		return refusal
 	}
 	switch {
-	case need == UseTree && !g.Logins.Admits(ids):
+	case need == UseTree && !g.Logins.SatisfiesRequiredAuth(ids):
 		return ErrNoLogin
 	case need == Manage && g.Logins != nil && IsBackupUser(g.Logins.Policy(), ids):
 		return ErrBackupUser
-	case need == Manage && !IsSuper(ids):
+	case need == Manage && !IsSuperUser(ids):
 		return g.Operators.refuse(c)
 	}
 	return nil
 }
 
-// checkPortDemands applies the TLS requirements of the client ports to a connection that came to an HTTP port. It
+// checkTLSRequirements applies the TLS requirements of the client ports to a connection that came to an HTTP port. It
 // returns nil if at least one client port would have accepted the connection.
-func (c *Connection) checkPortDemands() *RefusalError {
+func (c *Connection) checkTLSRequirements() *RefusalError {
 	if !c.HTTP {
 		return nil // a client port has already checked its own requirements
 	}
@@ -96,13 +96,13 @@ func (c *Connection) checkPortDemands() *RefusalError {
 	return refusal
 }
 
-// IsSuper reports whether a client has logged in as the super user.
-func IsSuper(ids []tree.Identity) bool {
+// IsSuperUser reports whether a client has logged in as the super user.
+func IsSuperUser(ids []tree.Identity) bool {
 	return slices.ContainsFunc(ids, func(id tree.Identity) bool { return id.Scheme == tree.Super.Scheme })
 }
 
 // IsBackupUser reports whether a client has logged in as a user for backups, and not as the super user.
 func IsBackupUser(p *policy.Policy, ids []tree.Identity) bool {
 	isListed := func(id tree.Identity) bool { return slices.Contains(p.BackupUsers, id.Scheme+":"+id.ID) }
-	return len(p.BackupUsers) > 0 && !IsSuper(ids) && slices.ContainsFunc(ids, isListed)
+	return len(p.BackupUsers) > 0 && !IsSuperUser(ids) && slices.ContainsFunc(ids, isListed)
 }

@@ -25,7 +25,7 @@ type Login struct {
 	conversation sasl.Conversation
 	ofPolicy     bool // the conversation checks a password of the policy, not one of Options.Mechanisms
 	failed       bool
-	identified   bool // RespondFrom has returned the identities
+	identified   bool // RespondSASLFrom has returned the identities
 }
 
 // Conversation returns the mechanism's side of the login; nil before the first token.
@@ -39,14 +39,14 @@ func (p *Providers) mechanisms() []sasl.Mechanism {
 	return p.opt.Mechanisms
 }
 
-// Respond is RespondFrom for a client whose address is unknown.
-func (p *Providers) Respond(l *Login, token []byte) ([]byte, []tree.Identity, error) {
-	return p.RespondFrom(l, token, &Connection{})
+// RespondSASL is RespondSASLFrom for a client whose address is unknown.
+func (p *Providers) RespondSASL(l *Login, token []byte) ([]byte, []tree.Identity, error) {
+	return p.RespondSASLFrom(l, token, &Connection{})
 }
 
-// RespondFrom answers a client's SASL token, and returns the new identities when the login is complete. The reply token
+// RespondSASLFrom answers a client's SASL token, and returns the new identities when the login is complete. The reply token
 // is always nil if the server has no SASL users, or if the login has failed and KeepRefused is set.
-func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byte, []tree.Identity, error) {
+func (p *Providers) RespondSASLFrom(l *Login, token []byte, from *Connection) ([]byte, []tree.Identity, error) {
 	mechanisms := p.mechanisms()
 	if len(mechanisms) == 0 || l.failed {
 		return nil, nil, nil
@@ -69,7 +69,7 @@ func (p *Providers) RespondFrom(l *Login, token []byte, from *Connection) ([]byt
 	}
 	if err != nil {
 		l.failed = true
-		if p.opt.KeepRefused && !p.Requires("sasl") {
+		if p.opt.KeepRefused && !p.RequiresScheme("sasl") {
 			return nil, nil, nil
 		}
 		return nil, nil, fmt.Errorf("%w: sasl: %w", ErrRefused, err)

@@ -18,7 +18,7 @@ func (e *echo) Respond([]byte) ([]byte, error) { return e.client.MarshalText() }
 
 func TestMechanismsGetTheClientsAddress(t *testing.T) {
 	p := providers(t, Options{SASL: true, Mechanisms: []sasl.Mechanism{&echo{}}})
-	if token, _, err := p.RespondFrom(new(Login), nil, &Connection{Address: "192.0.2.1"}); string(token) != "192.0.2.1" || err != nil {
+	if token, _, err := p.RespondSASLFrom(new(Login), nil, &Connection{Address: "192.0.2.1"}); string(token) != "192.0.2.1" || err != nil {
 		t.Errorf("got %q, %v", token, err)
 	}
 }

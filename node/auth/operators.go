@@ -7,25 +7,25 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Operators are the addresses of clients that may manage the cluster without a login. A loopback address stands for
+// AdminAddresses are the addresses of clients that may manage the cluster without a login. A loopback address stands for
 // this machine. Clients on this machine must also run as root or as the server's user. And they must prove that they
 // are not forwarding the connection for someone else, as an SSH tunnel does; see package localauth.
-type Operators []netip.Prefix
+type AdminAddresses []netip.Prefix
 
 // Include reports whether a client with these identities may manage the cluster. The super user may from anywhere.
-func (o Operators) Include(c *Connection, ids []tree.Identity) bool {
-	return IsSuper(ids) || o.Refuse(c) == ""
+func (o AdminAddresses) Include(c *Connection, ids []tree.Identity) bool {
+	return IsSuperUser(ids) || o.RefusalReason(c) == ""
 }
 
-// Refuse returns why a client may not manage the cluster without a login, or "" if it may.
-func (o Operators) Refuse(c *Connection) string {
+// RefusalReason returns why a client may not manage the cluster without a login, or "" if it may.
+func (o AdminAddresses) RefusalReason(c *Connection) string {
 	if refusal := (Gate{Operators: o}).Admit(Manage, c, nil); refusal != nil {
 		return refusal.Error()
 	}
 	return ""
 }
 
-func (o Operators) refuse(c *Connection) *RefusalError {
+func (o AdminAddresses) refuse(c *Connection) *RefusalError {
 	address, err := netip.ParseAddr(c.Address)
 	if err != nil || c.Routed {
 		return ErrRouted

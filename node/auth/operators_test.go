@@ -8,7 +8,7 @@ import (
 )
 
 func TestOperators(t *testing.T) {
-	own := Operators{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
+	own := AdminAddresses{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 	more := append(own, netip.MustParsePrefix("10.0.0.0/24"), netip.MustParsePrefix("fe80::/10"))
 	trusted, other := func() (bool, bool) { return true, true }, func() (bool, bool) { return true, false }
 	elsewhere := func() (bool, bool) { return false, false }
@@ -16,7 +16,7 @@ func TestOperators(t *testing.T) {
 	super := []tree.Identity{{Scheme: "super", ID: "CN=anna"}}
 	for _, c := range []struct {
 		what string
-		o    Operators
+		o    AdminAddresses
 		from Connection
 		ids  []tree.Identity
 		want bool

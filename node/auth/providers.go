@@ -147,8 +147,8 @@ func (p *Providers) Identify(scheme string, credentials []byte, conn *Connection
 	return provider.Identify(credentials, conn)
 }
 
-// Secured returns the identities from a client's TLS certificate (mTLS), if it has one.
-func (p *Providers) Secured(conn *Connection) ([]tree.Identity, error) {
+// CertificateIdentities returns the identities from a client's TLS certificate (mTLS), if it has one.
+func (p *Providers) CertificateIdentities(conn *Connection) ([]tree.Identity, error) {
 	x509 := p.byScheme["x509"]
 	if conn.TLS == nil || x509 == nil || len(conn.TLS.PeerCertificates) == 0 {
 		return nil, nil
@@ -156,11 +156,11 @@ func (p *Providers) Secured(conn *Connection) ([]tree.Identity, error) {
 	return x509.Identify(nil, conn)
 }
 
-// Admits reports whether a client with these identities satisfies Enforce.
-func (p *Providers) Admits(ids []tree.Identity) bool {
+// SatisfiesRequiredAuth reports whether a client with these identities satisfies Enforce.
+func (p *Providers) SatisfiesRequiredAuth(ids []tree.Identity) bool {
 	return len(p.opt.Enforce) == 0 ||
 		slices.ContainsFunc(ids, func(id tree.Identity) bool { return slices.Contains(p.opt.Enforce, id.Scheme) })
 }
 
-// Requires reports whether this scheme is enforced.
-func (p *Providers) Requires(scheme string) bool { return slices.Contains(p.opt.Enforce, scheme) }
+// RequiresScheme reports whether this scheme is enforced.
+func (p *Providers) RequiresScheme(scheme string) bool { return slices.Contains(p.opt.Enforce, scheme) }

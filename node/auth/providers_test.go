@@ -101,10 +101,10 @@ func TestEnforcement(t *testing.T) {
 	ip, bob := tree.Identity{Scheme: "ip", ID: "::1"}, tree.Identity{Scheme: "sasl", ID: "bob"}
 	open := providers(t, Options{})
 	strict := providers(t, Options{SASL: true, Enforce: []string{"digest", "sasl"}})
-	if !open.Admits(nil) || !open.Admits([]tree.Identity{ip}) || strict.Admits([]tree.Identity{ip}) || !strict.Admits([]tree.Identity{ip, bob}) {
+	if !open.SatisfiesRequiredAuth(nil) || !open.SatisfiesRequiredAuth([]tree.Identity{ip}) || strict.SatisfiesRequiredAuth([]tree.Identity{ip}) || !strict.SatisfiesRequiredAuth([]tree.Identity{ip, bob}) {
 		t.Error("the wrong clients are admitted")
 	}
-	if strict.Admits([]tree.Identity{tree.Super}) {
+	if strict.SatisfiesRequiredAuth([]tree.Identity{tree.Super}) {
 		t.Error("the super identity alone satisfies Enforce")
 	}
 	for _, scheme := range []string{"sasl", "x509", "ensemble", "nonesuch", ""} {
@@ -127,11 +127,11 @@ func TestLogin(t *testing.T) {
 	o := Options{SASL: true, Mechanisms: []sasl.Mechanism{sasl.NewDigestMD5(map[string]string{"bob": "pw", "root": "x"})}, SASLSuperUsers: []string{"root"}}
 	logIn := func(p *Providers, user, password string) (*Login, []byte, []tree.Identity, error) {
 		l := new(Login)
-		challenge, ids, err := p.Respond(l, []byte{})
+		challenge, ids, err := p.RespondSASL(l, []byte{})
 		if err != nil || ids != nil {
 			t.Fatalf("challenge: %v, %v", ids, err)
 		}
-		token, ids, err := p.Respond(l, answer(t, user, password, challenge))
+		token, ids, err := p.RespondSASL(l, answer(t, user, password, challenge))
 		return l, token, ids, err
 	}
 	p := providers(t, o)
@@ -141,7 +141,7 @@ func TestLogin(t *testing.T) {
 		if got := texts(ids); err != nil || !slices.Equal(got, want) || !strings.HasPrefix(string(token), "rspauth=") {
 			t.Errorf("%s: got %q, %q, %v", user, token, got, err)
 		}
-		if token, ids, err := p.Respond(l, nil); !errors.Is(err, ErrRefused) || ids != nil || token != nil {
+		if token, ids, err := p.RespondSASL(l, nil); !errors.Is(err, ErrRefused) || ids != nil || token != nil {
 			t.Errorf("after the login: %q, %v, %v", token, ids, err)
 		}
 	}
@@ -155,7 +155,7 @@ func TestLogin(t *testing.T) {
 	if err != nil || token != nil || ids != nil {
 		t.Errorf("a wrong password that is allowed: %q, %v, %v", token, ids, err)
 	}
-	if token, ids, err := p.Respond(l, []byte{}); err != nil || token != nil || ids != nil {
+	if token, ids, err := p.RespondSASL(l, []byte{}); err != nil || token != nil || ids != nil {
 		t.Errorf("a second attempt: %q, %v, %v", token, ids, err)
 	}
 	o.Enforce = []string{"sasl"}
@@ -164,7 +164,7 @@ func TestLogin(t *testing.T) {
 	}
 
 	// Without users the answer is null.
-	if token, ids, err := providers(t, Options{SASL: true}).Respond(new(Login), []byte("x")); token != nil || ids != nil || err != nil {
+	if token, ids, err := providers(t, Options{SASL: true}).RespondSASL(new(Login), []byte("x")); token != nil || ids != nil || err != nil {
 		t.Errorf("without users: %q, %v, %v", token, ids, err)
 	}
 }

@@ -7,18 +7,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Revoked reports whether a change of the policy has removed a client's user, has ended its role as a super user, or has
+// IsLoginRevoked reports whether a change of the policy has removed a client's user, has ended its role as a super user, or has
 // begun or ended its role as a user for backups. A changed password revokes nothing, because the user's programs need time to get the new one.
-func Revoked(before, now *policy.Policy, login *Login, ids []tree.Identity) bool {
+func IsLoginRevoked(before, now *policy.Policy, login *Login, ids []tree.Identity) bool {
 	if login.isRemovedFrom(now) || IsBackupUser(before, ids) != IsBackupUser(now, ids) {
 		return true
 	}
 	isDemoted := func(id tree.Identity) bool { return namesSuperUser(before, id) && !namesSuperUser(now, id) }
-	return IsSuper(ids) && slices.ContainsFunc(ids, isDemoted)
+	return IsSuperUser(ids) && slices.ContainsFunc(ids, isDemoted)
 }
 
 func (l *Login) isRemovedFrom(p *policy.Policy) bool {
-	return l.ofPolicy && p.Passwords.Lacks(l.conversation)
+	return l.ofPolicy && p.Passwords.IsUnknownUser(l.conversation)
 }
 
 // namesSuperUser reports whether an identity has the name of a super user, whatever its password.

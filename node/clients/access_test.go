@@ -68,7 +68,7 @@ func (srv *sharedServer) setRules(rules ...access.Rule) {
 // logged returns the lines that have this text, among those that the next sweep writes.
 func (srv *sharedServer) logged(text string) (lines []string) {
 	srv.log.Reset()
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	srv.settle()
 	for line := range strings.Lines(srv.log.String()) {
 		if strings.Contains(line, text) {
@@ -251,7 +251,7 @@ func TestNewRulesDisconnectRefusedClients(t *testing.T) {
 	watcher.expect(wire.OpAddWatch, recursiveWatch("/t/a"), wire.OK)
 	srv.loggedInAs("b", "pw").expect(wire.OpSetData, set("/t/b"), wire.OK)
 	internal := srv.connected()
-	internal.conn.client.From().Internal = true
+	internal.conn.client.Connection().Internal = true
 	internal.expect(wire.OpSetData, set("/t/a"), wire.OK)
 
 	same := *srv.policy.Load()
@@ -315,7 +315,7 @@ func TestCreateParentsStopsAtTheClientsRule(t *testing.T) {
 	a.write(1, wire.OpMulti, inMulti("/teams/a/x"))
 	srv.settle()
 	a.replies()
-	require.False(t, srv.service.exists([]byte("/teams")))
+	require.False(t, srv.service.znodeExists([]byte("/teams")))
 
 	// The write before it begins a step that does not lock the state.
 	a.write(1, wire.OpCreate, create("/t/new", 0))
@@ -325,16 +325,16 @@ func TestCreateParentsStopsAtTheClientsRule(t *testing.T) {
 
 	srv.loggedInAs("b", "pw").expect(wire.OpCreate, create("/teams", 0), wire.OK)
 	a.expect(wire.OpMulti, inMulti("/teams/a/x"), wire.OK)
-	require.True(t, srv.service.exists([]byte("/teams/a/x")))
+	require.True(t, srv.service.znodeExists([]byte("/teams/a/x")))
 }
 
 func TestLongMessagesHideNamesInsideRules(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "a"))
 	page := srv.dial()
-	page.conn.client.From().Internal = true
-	srv.service.log.RefuseLong("reply", clientlog.LongReply, "", clientlog.Details{Path: "/t/a/hidden"})
-	if got := page.conn.PathOf(&srv.service.LongMessages(time.Minute)[0]); got != "/t/a/…" {
+	page.conn.client.Connection().Internal = true
+	srv.service.log.LogOversized("reply", clientlog.LongReply, "", clientlog.Details{Path: "/t/a/hidden"})
+	if got := page.conn.VisiblePathOf(&srv.service.LongMessages(time.Minute)[0]); got != "/t/a/…" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -371,6 +371,6 @@ func TestRulesKnowTheNameForAnySASLUser(t *testing.T) {
 	srv := newSharedServer(t)
 	srv.setRules(ruleFor("/t/a", "anyone"))
 	client := srv.connected()
-	require.True(t, client.conn.client.Certify([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}, nil))
+	require.True(t, client.conn.client.AddCertificateIdentities([]tree.Identity{{Scheme: tree.SchemeAnyUser, ID: "anyone"}}, nil))
 	client.expect(wire.OpGetData, get("/t/a"), wire.OK)
 }

@@ -41,7 +41,7 @@ func TestActivityIsBoundedAndMissesNoLargeFrame(t *testing.T) {
 	}
 	for range activityPeriods + 1 {
 		srv.now += time.Second
-		srv.service.Sweep(time.Second)
+		srv.service.SweepTimeouts(time.Second)
 	}
 	if list := srv.service.Activity(); len(list) > 0 {
 		t.Errorf("%d samples are left", len(list))

@@ -15,67 +15,67 @@ import (
 // AccessRules returns the rules in force; nil for none.
 func (s *Service) AccessRules() *access.Rules { return s.authorizer.Rules() }
 
-// Admit returns nil if a client without a login may do what the given auth.Need describes. Otherwise it logs and
+// Admit returns nil if a client without a login may do what the given auth.Action describes. Otherwise it logs and
 // returns the refusal.
-func (s *Service) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
+func (s *Service) Admit(need auth.Action, from *auth.Connection, remote string) *auth.RefusalError {
 	return s.authorizer.Admit(need, from, remote)
 }
 
-// Govern returns an error unless a client with these credentials, as in an auth request, may use the admin commands
+// AuthorizeAdmin returns an error unless a client with these credentials, as in an auth request, may use the admin commands
 // that concern the whole server.
 //
 // Operators may use them. So may the owner of the root znode, as in ZooKeeper. But anyone can make up a login and take
 // over a root whose ACL is open, so the owner must also have the given permissions on all other znodes.
 //
-// If access rules are enforced, only operators are admitted. For rules in dry-run mode (trial = true), AdmitCommand
+// If access rules are enforced, only operators are admitted. For rules in dry-run mode (trial = true), AuthorizeCommand
 // logs the clients that would be refused.
-func (s *Service) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
-	return s.authorizer.Govern(scheme, credentials, from, remote, everywhere)
+func (s *Service) AuthorizeAdmin(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
+	return s.authorizer.AuthorizeAdmin(scheme, credentials, from, remote, everywhere)
 }
 
-// AdmitCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
+// AuthorizeCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
 // znodes.
-func (s *Service) AdmitCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
-	return s.authorizer.AdmitCommand(name, scheme, credentials, from, remote)
+func (s *Service) AuthorizeCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
+	return s.authorizer.AuthorizeCommand(name, scheme, credentials, from, remote)
 }
 
-// AdmitWord is AdmitCommand for a four-letter word.
-func (s *Service) AdmitWord(word string, c *Conn) error {
+// AuthorizeFourLetterWord is AuthorizeCommand for a four-letter word.
+func (s *Service) AuthorizeFourLetterWord(word string, c *Conn) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.client.AdmitWord(word)
+	return c.client.AuthorizeFourLetterWord(word)
 }
 
 // HandshakeFailed reports a client whose TLS handshake failed.
 func (s *Service) HandshakeFailed(client string, err error) {
-	s.log.Refuse(clientlog.HandshakeFailed, client, clientlog.Details{Cause: err})
+	s.log.LogRefusal(clientlog.HandshakeFailed, client, clientlog.Details{Cause: err})
 }
 
-// Secure gives a new connection the identities from its client's certificate, before the first call of Step. It returns
+// AuthenticateTLS gives a new connection the identities from its client's certificate, before the first call of Step. It returns
 // false if the connection must be closed.
-func (c *Conn) Secure(state *tls.ConnectionState) bool {
+func (c *Conn) AuthenticateTLS(state *tls.ConnectionState) bool {
 	c.tls.Set(&c.s.tlsBuffers, usage.TLSIdleBytes)
 	c.mu.Lock()
-	c.client.From().TLS = state
+	c.client.Connection().TLS = state
 	c.mu.Unlock()
-	ids, err := c.client.Certificate()
+	ids, err := c.client.CertificateIdentities()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.client.Certify(ids, err)
+	return c.client.AddCertificateIdentities(ids, err)
 }
 
-// MayNotConnect returns why the client could not open a session on this connection, or nil if it could.
-func (c *Conn) MayNotConnect() *auth.RefusalError {
+// ConnectRefusal returns why the client could not open a session on this connection, or nil if it could.
+func (c *Conn) ConnectRefusal() *auth.RefusalError {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.client.Require(auth.Connect)
 }
 
-// MayNotOperate returns why the client may not manage the cluster, or "" if it may.
-func (c *Conn) MayNotOperate() string {
+// AdminRefusal returns why the client may not manage the cluster, or "" if it may.
+func (c *Conn) AdminRefusal() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.client.MayNotOperate()
+	return c.client.AdminRefusal()
 }
 
 // MayCauseWrite reports whether a client without a session may use the tree, or is an operator. It logs no refusal,
@@ -86,24 +86,24 @@ func (c *Conn) MayCauseWrite() bool {
 	return c.client.May(auth.UseTree) || c.client.May(auth.Manage)
 }
 
-// Operator logs in a client without a session, unless scheme is empty, and returns an error unless the client may
+// LogInAsAdmin logs in a client without a session, unless scheme is empty, and returns an error unless the client may
 // manage the cluster. It logs a refusal, unless the argument 'probing' is true, which means that the client only wants
 // to know whether it is an operator.
-func (c *Conn) Operator(scheme string, credentials []byte, probing bool) error {
+func (c *Conn) LogInAsAdmin(scheme string, credentials []byte, probing bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	err := c.client.Operate(scheme, credentials, probing)
+	err := c.client.LogInAsAdmin(scheme, credentials, probing)
 	if err == nil {
 		c.deadline.Store(0) // the command has its own limits
 	}
 	return err
 }
 
-// PathOf returns the path of a long message for a client that has sent a four-letter word. Names that this client may
+// VisiblePathOf returns the path of a long message for a client that has sent a four-letter word. Names that this client may
 // not see are left out. The caller holds no lock.
-func (c *Conn) PathOf(m *LongMessage) string {
+func (c *Conn) VisiblePathOf(m *LongMessage) string {
 	c.mu.Lock()
-	viewer := c.client.Viewer()
+	viewer := c.client.PathRedactor()
 	c.mu.Unlock()
-	return viewer.Show(clientlog.PathOf(m))
+	return viewer.RedactPath(clientlog.PathOf(m))
 }

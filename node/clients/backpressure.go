@@ -16,22 +16,22 @@ import (
 // this order:
 //
 //	Question                                 Asked by         Reasons                                       Owner of the limit
-//	is there memory to receive it?           frameMustWait    FrameMemory                                   input, with a budget
+//	is there memory to receive it?           largeFramePauseReason    FrameMemory                                   input, with a budget
 //	                                                          FrameBehindQueue, FrameOfStalledReader        flow
-//	does the server accept requests?         serverMustWait   LoopStalled                                   lease
+//	does the server accept requests?         overloadPauseReason   LoopStalled                                   lease
 //	                                                          NoLeader                                      serving
 //	                                                          WritesInFlight                                admission
-//	has the connection too much unanswered?  backlogBlocks    FullQueue                                     flow, admission
+//	has the connection too much unanswered?  backlogPauseReason    FullQueue                                     flow, admission
 //	                                                          UnreadOutput                                  flow, Options.StepBytes
-//	may this request begin now?              requestMustWait  WriteWindow                                   window
-//	                                                          WatchTurn                                     Service.renewals, a budget
+//	may this request begin now?              requestPauseReason  WriteWindow                                   window
+//	                                                          WatchPermit                                     Service.renewals, a budget
 //	                                                          Slowed                                        slowdown
-//	may its reply be encoded now?            read (read.go)   ReplyTurn                                     output, with a budget
+//	may its reply be encoded now?            read (read.go)   ReplyPermit                                     output, with a budget
 //
 // The other reasons concern the beginning of a connection (handshake.go), its end (closing.go), and backups (copy.go).
 // After every pause, the next step checks the limits again, so a needless wake-up is harmless.
 //
-// A turn is a permit for costly work; see package budget. If a read that is queued behind a write needs a turn, the
+// Costly work needs a permit; see package budget. If a read that is queued behind a write needs a permit, the
 // connection does not pause; see answerDeferred.
 
 // queueBytesMax limits the bytes of a client's queued requests.
@@ -42,24 +42,24 @@ func (c *Conn) pause(reason flowcontrol.Reason) worker.State {
 	c.flow.Pause(reason)
 	c.parked = true
 	if reason.Rule().Timed {
-		c.wakeAt = c.deadlineOf(reason)
+		c.wakeAt = c.pauseDeadline(reason)
 	}
 	return worker.Parked
 }
 
-// deadlineOf returns when a pause for a timed reason ends at the latest. mu is held.
-func (c *Conn) deadlineOf(reason flowcontrol.Reason) time.Duration {
+// pauseDeadline returns when a pause for a timed reason ends at the latest. mu is held.
+func (c *Conn) pauseDeadline(reason flowcontrol.Reason) time.Duration {
 	switch reason {
 	case flowcontrol.LoopStalled:
 		// The deadline also covers a race: if the loop token (see package lease) expires just as the event loop renews
 		// it, the loop wakes no connection.
-		return c.s.host.Now() + c.s.loopToken.Grace()
+		return c.s.host.Now() + c.s.loopToken.GracePeriod()
 	case flowcontrol.Slowed:
-		return c.pace.Until()
+		return c.pace.RetryAt()
 	case flowcontrol.NextRecord:
-		return c.in.At() + tailWaitMax
+		return c.in.LastArrival() + tailWaitMax
 	case flowcontrol.UnreadOutput:
-		return time.Duration(c.flow.ReaderDeadline())
+		return time.Duration(c.flow.SlowReaderDeadline())
 	default:
 		return c.s.host.Now() + flowcontrol.ReaderTimeout
 	}
@@ -70,13 +70,13 @@ func (c *Conn) endPause() {
 	c.parked = false
 	c.wakeAt = 0
 	c.mu.Lock()
-	c.flow.Continue()
+	c.flow.Resume()
 	c.mu.Unlock()
 }
 
 // wake continues the connection if this event ends its pause. mu is held.
 func (c *Conn) wake(event flowcontrol.Event) {
-	if c.flow.Wake(event) {
+	if c.flow.ShouldWake(event) {
 		c.socket.Wake()
 	}
 }
@@ -88,28 +88,28 @@ func (c *Conn) notify(event flowcontrol.Event) {
 	c.wake(event)
 }
 
-// noteProgress continues the connection if its backlog has shrunk enough. mu is held.
-func (c *Conn) noteProgress() {
+// resumeIfBacklogShrank continues the connection if its backlog has shrunk enough. mu is held.
+func (c *Conn) resumeIfBacklogShrank() {
 	if c.flow.AwaitsProgress() && c.flow.BelowLowWater(c.backlog()) {
 		c.wake(flowcontrol.Progress)
 	}
 }
 
-// Paused returns why the connection is parked.
-func (c *Conn) Paused() flowcontrol.Reason {
+// PauseReason returns why the connection is parked.
+func (c *Conn) PauseReason() flowcontrol.Reason {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.flow.Paused()
+	return c.flow.PauseReason()
 }
 
-// sessionMustWait pauses a client that asks for a new session if an operator has limited its rate, and reports whether
+// pauseIfNewSessionThrottled pauses a client that asks for a new session if an operator has limited its rate, and reports whether
 // it did.
-func (c *Conn) sessionMustWait() bool {
+func (c *Conn) pauseIfNewSessionThrottled() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	wanted := c.attempt.Wanted()
+	wanted := c.attempt.RequestedSession()
 	if wanted.ID != 0 {
-		c.pace.Restore()
+		c.pace.AllowNextRequests()
 		return false
 	}
 	if c.attempt.Submitted() || c.terms.established || c.stage >= flushing {
@@ -122,43 +122,43 @@ func (c *Conn) sessionMustWait() bool {
 	return slowed
 }
 
-// frameMustWait returns why the rest of a long frame cannot be received yet. If it returns None, the memory for the
+// largeFramePauseReason returns why the rest of a long frame cannot be received yet. If it returns None, the memory for the
 // whole frame is reserved. mu is held.
-func (c *Conn) frameMustWait() flowcontrol.Reason {
-	if !c.frame.Begun() {
+func (c *Conn) largeFramePauseReason() flowcontrol.Reason {
+	if !c.frame.HasClaim() {
 		b := c.s.frames.Unauthenticated
 		if c.terms.established && c.client.LoggedIn() {
 			b = c.s.frames.Admitted
 		}
-		if reason := c.flow.BlocksLongFrame(c.observeBacklog(), b.HalfFull() || b.Contended()); reason != flowcontrol.None {
+		if reason := c.flow.ReasonToPauseLongFrame(c.observeBacklog(), b.HalfFull() || b.Contended()); reason != flowcontrol.None {
 			return reason
 		}
 		slowed := c.phase == inSession && c.pace.DelaysLongFrame(c.terms.timeoutMs)
 		if slowed {
 			return flowcontrol.Slowed
 		}
-		c.frame.Begin(b, c.in.Need(), c.socket.Wake)
+		c.frame.ClaimMemory(b, c.in.FrameLength(), c.socket.Wake)
 	}
-	if !c.frame.Granted() {
+	if !c.frame.MemoryGranted() {
 		return flowcontrol.FrameMemory
 	}
 	return flowcontrol.None
 }
 
-// serverMustWait returns why the server cannot accept this request, which is the first of a step. If it returns None
+// overloadPauseReason returns why the server cannot accept this request, which is the first of a step. If it returns None
 // for a long write, the write's bytes already count as in flight. mu is held.
-func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flowcontrol.Reason {
+func (c *Conn) overloadPauseReason(payload []byte, tokenValid bool) flowcontrol.Reason {
 	if !tokenValid {
 		return flowcontrol.LoopStalled
 	}
-	if !c.s.serving.State().Open() { // rule silent-without-a-leader
+	if !c.s.serving.State().AcceptsRequests() { // rule silent-without-a-leader
 		return flowcontrol.NoLeader
 	}
 	longBytes := 0
 	if len(payload) > input.ShortBytes && !readsState(payload) {
 		longBytes = len(payload)
 	}
-	ok, throttled := c.s.writes.Admits(c.socket, c.queue.Writes() > 0, longBytes)
+	ok, throttled := c.s.writes.Admits(c.socket, c.queue.WritesInFlight() > 0, longBytes)
 	if throttled {
 		c.s.Counters.ThrottleWaits.Add(1)
 	}
@@ -169,15 +169,15 @@ func (c *Conn) serverMustWait(payload []byte, tokenValid bool) flowcontrol.Reaso
 	return flowcontrol.None
 }
 
-// backlogBlocks returns why the connection must wait for its queued requests or unread replies to shrink, or None. mu
+// backlogPauseReason returns why the connection must wait for its queued requests or unread replies to shrink, or None. mu
 // is held.
-func (c *Conn) backlogBlocks() flowcontrol.Reason {
-	queueHasSpace := !c.queued.IsLong() && c.queue.Len() < c.s.opt.RequestsPerClient && c.queue.Bytes() < queueBytesMax
+func (c *Conn) backlogPauseReason() flowcontrol.Reason {
+	queueHasSpace := !c.queued.CountsTowardLimit() && c.queue.Len() < c.s.opt.RequestsPerClient && c.queue.Bytes() < queueBytesMax
 	if queueHasSpace && !c.outputFull() {
 		// This is the usual case. Avoid building a Backlog for it, which would take up to 2 % of a request's time.
 		return flowcontrol.None
 	}
-	return c.flow.Blocks(c.observeBacklog())
+	return c.flow.ReasonToPause(c.observeBacklog())
 }
 
 // observeBacklog returns the backlog of a connection that has a further request waiting. It also tells flow control if
@@ -196,18 +196,18 @@ func (c *Conn) backlog() flowcontrol.Backlog {
 		RequestsMax:    c.s.opt.RequestsPerClient,
 		Bytes:          c.queue.Bytes(),
 		BytesMax:       queueBytesMax,
-		LongQueue:      c.queued.IsLong(),
+		LongQueue:      c.queued.CountsTowardLimit(),
 		AllQueuesFull:  c.s.queues.Full(),
 		OutputFull:     c.outputFull(),
 		WindowHasSpace: c.window.BelowLowWater(),
 	}
 }
 
-// requestMustWait returns why a complete request cannot begin yet. mu is held.
-func (c *Conn) requestMustWait(request []byte) flowcontrol.Reason {
+// requestPauseReason returns why a complete request cannot begin yet. mu is held.
+func (c *Conn) requestPauseReason(request []byte) flowcontrol.Reason {
 	switch pipeline.OpOf(request).Class() {
 	case wire.ClassRead:
-		if c.pace.IgnoresReads() {
+		if c.pace.CanSkipForReads() {
 			return flowcontrol.None
 		}
 	case wire.ClassWrite:
@@ -215,28 +215,28 @@ func (c *Conn) requestMustWait(request []byte) flowcontrol.Reason {
 			return flowcontrol.WriteWindow
 		}
 	case wire.ClassWatch:
-		_, replays := c.feed.ReplayRequest(pipeline.OpOf(request), request[wire.RequestHeaderBytes:], c.terms.timeoutMs)
+		_, replays := c.feed.ParseReplayRequest(pipeline.OpOf(request), request[wire.RequestHeaderBytes:], c.terms.timeoutMs)
 		costly := replays || len(request) > c.s.thresholds.manyWatches
-		if costly && c.answersAtOnce() && !c.stepTurns.Has(c.s.renewals) {
-			c.stepTurns.Await(c.s.renewals, len(request))
-			return flowcontrol.WatchTurn
+		if costly && c.canAnswerImmediately() && !c.stepPermits.Has(c.s.renewals) {
+			c.stepPermits.Await(c.s.renewals, len(request))
+			return flowcontrol.WatchPermit
 		}
 	default:
 	}
 	// Check this last, because the check itself counts the request against the rate limit of a slowdown.
-	slowed := c.pace.DelaysRequest(request, c.frame.Begun(), c.terms.timeoutMs)
+	slowed := c.pace.DelaysRequest(request, c.frame.HasClaim(), c.terms.timeoutMs)
 	if slowed {
 		return flowcontrol.Slowed
 	}
 	return flowcontrol.None
 }
 
-// answersAtOnce reports whether the next request is answered in this step, unless it is a write or a sync. mu is held.
-func (c *Conn) answersAtOnce() bool {
-	return c.queue.Len() == 0 && c.stateLocked && !c.flow.OnlyQueues()
+// canAnswerImmediately reports whether the next request is answered in this step, unless it is a write or a sync. mu is held.
+func (c *Conn) canAnswerImmediately() bool {
+	return c.queue.Len() == 0 && c.stateLocked && !c.flow.MustOnlyEnqueue()
 }
 
-// maySubmit reports whether the next write in the queue may be submitted now. mu is held.
-func (c *Conn) maySubmit() bool {
-	return !c.flow.OnlyQueues() && !c.window.Full() && !c.reconfig.isWaiting() && c.queue.MaySubmit(c.s.syncs.reached.Load())
+// maySubmitNextWrite reports whether the next write in the queue may be submitted now. mu is held.
+func (c *Conn) maySubmitNextWrite() bool {
+	return !c.flow.MustOnlyEnqueue() && !c.window.Full() && !c.reconfig.isWaiting() && c.queue.MaySubmit(c.s.syncs.reached.Load())
 }

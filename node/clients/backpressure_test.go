@@ -39,13 +39,13 @@ func (srv *server) slowReader(path string) *peer {
 
 // isShared reports whether the client would get a shared reply.
 func (p *peer) isShared(op wire.OpCode, path string) bool {
-	key := p.conn.cacheKey(&query{op: op, body: get(path), result: tree.ReadResult{Path: []byte(path)}})
+	key := p.conn.cacheKey(&pendingRead{op: op, body: get(path), result: tree.ReadResult{Path: []byte(path)}})
 	return p.srv.service.replyCache.Find(key) != nil
 }
 
 func wantPause(t *testing.T, client *peer, want flowcontrol.Reason) {
 	t.Helper()
-	if got := client.conn.Paused(); got != want {
+	if got := client.conn.PauseReason(); got != want {
 		t.Errorf("the pause is %q, want %q", got, want)
 	}
 }
@@ -164,7 +164,7 @@ func TestReadsOfDifferentLargeZnodesWaitForMemory(t *testing.T) {
 		srv.settle()
 		readers = append(readers, client)
 	}
-	wantPause(t, readers[2], flowcontrol.ReplyTurn)
+	wantPause(t, readers[2], flowcontrol.ReplyPermit)
 	if got := srv.clients[0].call(wire.OpGetData, get("/")); got != "0" {
 		t.Errorf("a short read got %q", got)
 	}
@@ -188,7 +188,7 @@ func TestOnlyAReaderWithoutProgressIsClosed(t *testing.T) {
 		for range stalledAfter/time.Second + 2 {
 			srv.now += time.Second
 			slow.undelivered++
-			srv.service.Sweep(time.Second)
+			srv.service.SweepTimeouts(time.Second)
 			srv.settle()
 		}
 	}
@@ -222,7 +222,7 @@ func TestManyWatchesNeedATurn(t *testing.T) {
 	renewing.write(1, wire.OpSetWatches, many)
 	srv.settle()
 	for _, client := range []*peer{leaving, aborted, renewing} {
-		wantPause(t, client, flowcontrol.WatchTurn)
+		wantPause(t, client, flowcontrol.WatchPermit)
 	}
 	if got := bystander.call(wire.OpSetWatches, renewal(1<<40, "/")); got != "0" {
 		t.Errorf("the renewal of one watch got %q", got)
@@ -253,7 +253,7 @@ func TestWindowHoldsBackAFlood(t *testing.T) {
 	}
 	srv.stepClients()
 	wantPause(t, flood, flowcontrol.WriteWindow)
-	if inFlight := flood.conn.queue.Writes(); inFlight != 2 {
+	if inFlight := flood.conn.queue.WritesInFlight(); inFlight != 2 {
 		t.Errorf("%d slow writes are in flight, want as many as fill the narrowest window", inFlight)
 	}
 	srv.settle()
@@ -287,7 +287,7 @@ func TestShortRepliesDoNotWaitForMemory(t *testing.T) {
 	}
 	client.write(1, wire.OpMultiRead, multiRead("/2"))
 	srv.settle()
-	wantPause(t, client, flowcontrol.ReplyTurn)
+	wantPause(t, client, flowcontrol.ReplyPermit)
 }
 
 func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
@@ -319,7 +319,7 @@ func TestSlowWatcherLeavesMemoryForReplies(t *testing.T) {
 func TestWaitingKeepsNoDeadClientAlive(t *testing.T) {
 	srv, _, _ := withLowReplyMemory(t)
 	client := srv.slowReader("/2")
-	wantPause(t, client, flowcontrol.ReplyTurn)
+	wantPause(t, client, flowcontrol.ReplyPermit)
 	srv.sweep()
 	client.hungUp = true
 	if session, _ := client.conn.Session(); slices.Contains(srv.sweep(), session) {

@@ -10,20 +10,20 @@ import (
 // long the replies to those reads will be, and holds the write back if they are too long. A read that no write follows
 // needs no lookup.
 
-// measureAndEncode looks up the reply lengths that must be known before the next writes can be submitted, and encodes
+// sizeRepliesAndEncodeWrites looks up the reply lengths that must be known before the next writes can be submitted, and encodes
 // each write that may then be submitted. The state is locked, and mu is held.
-func (c *Conn) measureAndEncode() {
-	for c.queue.NeedsLength() {
-		length := c.replyLength(c.queue.Unmeasured())
+func (c *Conn) sizeRepliesAndEncodeWrites() {
+	for c.queue.NeedsReplyLength() {
+		length := c.estimateReplyLength(c.queue.FirstWithUnknownReplyLength())
 		c.cost += 1 + length>>10
-		c.queue.SetLength(length)
-		c.encodeNext()
+		c.queue.SetReplyLength(length)
+		c.encodeQueuedWrites()
 	}
 }
 
-// submitBehindReads submits the writes that Conn.Step has queued behind reads, and reports whether the event loop must
+// submitWritesQueuedAfterReads submits the writes that Conn.Step has queued behind reads, and reports whether the event loop must
 // be woken. The caller holds no lock.
-func (c *Conn) submitBehindReads() bool {
+func (c *Conn) submitWritesQueuedAfterReads() bool {
 	c.s.state.RLock()
 	defer c.s.state.RUnlock()
 	c.mu.Lock()
@@ -31,38 +31,38 @@ func (c *Conn) submitBehindReads() bool {
 	if c.stage >= flushing {
 		return false
 	}
-	c.measureAndEncode()
-	c.countQueue()
-	return c.submit()
+	c.sizeRepliesAndEncodeWrites()
+	c.updateQueueMemory()
+	return c.submitWrites()
 }
 
 // growthDiscount divides the bytes that writes in flight might add to a reply, so that they count less than bytes that
 // already exist. Even if every reply grows as much as it can, the replies stay far below outBytesMax.
 const growthDiscount = 16
 
-// replyLength returns about how long the reply to a queued request will be. The state is locked, and mu is held.
-func (c *Conn) replyLength(r *pipeline.Request) int {
-	q := query{op: r.Op, body: r.Body}
+// estimateReplyLength returns about how long the reply to a queued request will be. The state is locked, and mu is held.
+func (c *Conn) estimateReplyLength(r *pipeline.Request) int {
+	q := pendingRead{op: r.Op, body: r.Body}
 	isRead := q.op.Class() == wire.ClassRead
 	if q.op == wire.OpLinearizable {
-		isRead = q.unwrap()
+		isRead = q.unwrapLinearizable()
 	}
 	if !isRead || r.Code != wire.OK {
 		return wire.ReplyHeaderBytes
 	}
-	length := wire.ReplyHeaderBytes + c.s.state.Current().Tree.ReplyLength(q.op, q.body, c.client.Reader(), pipeline.BetweenBytesMax)
-	return length + c.possibleGrowth(q.op)/growthDiscount
+	length := wire.ReplyHeaderBytes + c.s.state.Current().Tree.ReplyLength(q.op, q.body, c.client.TreeReader(), pipeline.BetweenBytesMax)
+	return length + c.maxReplyGrowthFromOwnWrites(q.op)/growthDiscount
 }
 
-// possibleGrowth returns how much the client's own writes in flight may add to a reply. mu is held.
-func (c *Conn) possibleGrowth(op wire.OpCode) int {
+// maxReplyGrowthFromOwnWrites returns how much the client's own writes in flight may add to a reply. mu is held.
+func (c *Conn) maxReplyGrowthFromOwnWrites(op wire.OpCode) int {
 	switch op {
 	case wire.OpExists:
 		return 0
 	case wire.OpGetData:
 		// A znode's data comes from a single write, so it cannot exceed one frame. Short writes are ignored, because
 		// their data cannot fill the output.
-		return min(c.window.LongBytes(), wire.FrameBytesMax)
+		return min(c.window.LargeWriteBytes(), wire.FrameBytesMax)
 	default:
 		return c.window.Bytes()
 	}

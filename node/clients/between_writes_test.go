@@ -30,10 +30,10 @@ func TestShortReadsHoldBackNoWrite(t *testing.T) {
 		}
 		client.stepAll()
 		if op.Class() == wire.ClassSync {
-			require.Equal(t, 1, client.conn.queue.Writes(), "%v before its read index", op)
+			require.Equal(t, 1, client.conn.queue.WritesInFlight(), "%v before its read index", op)
 			srv.grantReadIndex()
 		}
-		require.Equal(t, 100, client.conn.queue.Writes(), op)
+		require.Equal(t, 100, client.conn.queue.WritesInFlight(), op)
 		srv.settle()
 		expect(t, client, want...)
 	}
@@ -56,7 +56,7 @@ func TestLongRepliesHoldBackTheNextWrite(t *testing.T) {
 		client.write(4, wire.OpSetData, set("/"))
 		client.stepAll()
 		srv.grantReadIndex()
-		require.Equal(t, 1, client.conn.queue.Writes(), op)
+		require.Equal(t, 1, client.conn.queue.WritesInFlight(), op)
 		srv.settle()
 		expect(t, client, "1:0", "2:0", "3:0", "4:0")
 	}
@@ -73,7 +73,7 @@ func TestListsThatGrowByTheClientsOwnWritesHoldBackTheNext(t *testing.T) {
 	}
 	client.write(3, wire.OpSetData, set("/"))
 	client.stepAll()
-	require.Equal(t, 30, client.conn.queue.Writes())
+	require.Equal(t, 30, client.conn.queue.WritesInFlight())
 }
 
 func TestValueThatGrowsByTheClientsOwnWriteHoldsBackTheNext(t *testing.T) {
@@ -85,8 +85,8 @@ func TestValueThatGrowsByTheClientsOwnWriteHoldsBackTheNext(t *testing.T) {
 	client.stepAll()
 	require.Equal(t, 202, client.conn.queue.Len())
 	require.False(t, client.conn.window.Full())
-	require.Equal(t, 1, client.conn.queue.Writes())
+	require.Equal(t, 1, client.conn.queue.WritesInFlight())
 	srv.settle()
 	require.Len(t, client.replies(), 202)
-	require.Zero(t, client.conn.window.LongBytes())
+	require.Zero(t, client.conn.window.LargeWriteBytes())
 }

@@ -41,7 +41,7 @@ func TestLongMultiReadOfClickHouse(t *testing.T) {
 			t.Errorf("%v, flags read %v: got %q, closed %v", row.op, row.flags, got, client.writeClosed)
 		}
 	}
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	if !strings.Contains(log.String(), `"limit":1048575`) {
 		t.Errorf("the limit is not logged: %s", log.String())
 	}
@@ -90,6 +90,6 @@ func TestRefusalsKeepTheSessionOfClickHouse(t *testing.T) {
 		require.Equal(t, []string{"4:-8"}, client.replies(), "refusal %d", why)
 	}
 	client.call(wire.OpSetData, set("/large")) // other clients would have to reconnect now
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
 	require.False(t, client.writeClosed)
 }

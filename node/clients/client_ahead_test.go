@@ -23,7 +23,7 @@ func TestClientThatIsAheadIsLoggedAndCounted(t *testing.T) {
 			t.Error("the client was not refused")
 		}
 	}
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	if n := srv.service.Counters.Ahead.Load(); n != 2 || strings.Count(log.String(), "0x700000005") != 1 {
 		t.Errorf("%d refusals were counted, and the log has %s", n, &log)
 	}
@@ -37,7 +37,7 @@ func TestUsualLagIsNoWarning(t *testing.T) {
 		hello := wire.ConnectRequest{LastZxidSeen: int64(srv.service.state.Applied()) + 2, TimeoutMs: 10_000, Password: make([]byte, wire.PasswordBytes)}
 		client.in = wire.EndFrame(hello.Append(wire.BeginFrame(client.in)), 0)
 		srv.settle()
-		srv.service.Sweep(time.Second)
+		srv.service.SweepTimeouts(time.Second)
 		return strings.Contains(log.String(), "later zxid")
 	}
 	if warns() {

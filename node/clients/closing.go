@@ -22,16 +22,16 @@ func (c *Conn) closeGracefully() {
 // told not to resume the connection on another server, so that the client notices the end. mu is held.
 func (c *Conn) closeWhenSent() {
 	if c.sidecar != nil && c.stage != closed {
-		if told := c.sidecar.Stay(); told {
+		if told := c.sidecar.ForbidResume(); told {
 			c.sendSoon()
 		}
 	}
-	c.closeResumable()
+	c.closeLettingSidecarResume()
 }
 
-// closeResumable is like closeWhenSent, but lets a sidecar resume the connection on another server. Use it if the
+// closeLettingSidecarResume is like closeWhenSent, but lets a sidecar resume the connection on another server. Use it if the
 // reason for closing concerns only this server. mu is held.
-func (c *Conn) closeResumable() {
+func (c *Conn) closeLettingSidecarResume() {
 	c.stage = max(c.stage, flushing)
 	if c.out.Len() == 0 && !c.sending {
 		c.closeSendingSide()
@@ -47,7 +47,7 @@ func (c *Conn) closeSendingSide() {
 	}
 	c.stage = closed
 	now := c.s.host.Now()
-	c.delivery.NoteClose(now)
+	c.delivery.BeforeClose(now)
 	c.socket.CloseWrite()
 	c.deadline.Store(int64(now + delivery.LingerTimeout))
 	c.wake(flowcontrol.Closed)
@@ -71,13 +71,13 @@ func (c *Conn) abortLocked() {
 		}
 		c.s.large.Release(&r.Large)
 	}
-	c.delivery.NoteAbort(writes, c.s.serving.Stopping())
+	c.delivery.BeforeAbort(writes, c.s.serving.Stopping())
 	c.out.Drop()
-	c.queueTurns.Close()
+	c.queuePermits.Close()
 	c.queue = pipeline.Queue{}
-	c.countQueue()
+	c.updateQueueMemory()
 	c.s.large.Release(&c.large)
-	c.s.writes.Leave(writes, bytes)
+	c.s.writes.Release(writes, bytes)
 	c.socket.Close()
 	c.wake(flowcontrol.Closed)
 }
@@ -91,7 +91,7 @@ func (c *Conn) endInput() worker.State {
 // linger reads and drops input after the last reply, because closing a socket with unread input resets the
 // connection, and the client could lose the reply.
 func (c *Conn) linger() worker.State {
-	c.delivery.NoteInputDropped(c.in.At())
+	c.delivery.NoteInputDropped(c.in.LastArrival())
 	c.in.Drop()
 	if c.in.Err() != nil {
 		return c.onDisconnect()

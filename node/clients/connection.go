@@ -67,20 +67,20 @@ type Conn struct {
 	attempt handshake.Attempt
 	tls     usage.TLSShare
 	copying *copying // nil unless the client has tried to copy the data
-	// stepTurns holds the permits for costly work, called turns, that a step waits for or uses; see package budget.
-	stepTurns budget.Turns
-	repeats   bool          // the first request in the buffer has passed all checks, and waits in stepTurns, or for the files
-	parked    bool          // the last step has ended with a pause
-	wakeAt    time.Duration // the deadline of that pause; 0 for none
+	// stepPermits holds the permits for costly work that a step waits for or uses; see package budget.
+	stepPermits budget.Permits
+	repeats     bool          // the first request in the buffer has passed all checks, and waits in stepPermits, or for the files
+	parked      bool          // the last step has ended with a pause
+	wakeAt      time.Duration // the deadline of that pause; 0 for none
 
 	// Other goroutines read these without mu:
 	session     atomic.Uint64
 	lease       lease.Lease
 	treeGrowth  atomic.Int64 // how much its writes have added to the tree's bytes
-	active      atomic.Bool  // a frame was received since the last Service.Sweep
+	active      atomic.Bool  // a frame was received since the last Service.SweepTimeouts
 	isForwarded atomic.Bool  // another cluster serves the client
 
-	// deadline is when Service.Sweep closes the connection; 0 means never. It limits the wait for the connect request,
+	// deadline is when Service.SweepTimeouts closes the connection; 0 means never. It limits the wait for the connect request,
 	// and the lingering after the last reply. In between, the session's timeout applies instead.
 	deadline atomic.Int64
 
@@ -96,15 +96,15 @@ type Conn struct {
 	// Who is connected:
 	client  identity.Client
 	dialect dialect.Client
-	terms   sessionTerms
+	terms   sessionInfo
 	sidecar *sidecar.Conn // nil unless a sidecar has offered to move the connection between servers
 
 	// Its requests:
-	frame      input.LongFrame
-	queue      pipeline.Queue
-	queueTurns budget.Turns // like stepTurns, for the first request in the queue
-	replyClaim replyClaim
-	// longReplyBytes is the length of the reply to the read that waits for a turn, as its first attempt measured it. It
+	frame        input.LongFrame
+	queue        pipeline.Queue
+	queuePermits budget.Permits // like stepPermits, for the first request in the queue
+	replyClaim   replyMemoryClaim
+	// longReplyBytes is the length of the reply to the read that waits for a permit, as its first attempt measured it. It
 	// is 0 if no such read waits.
 	longReplyBytes int
 	waitsForIndex  bool // the connection is listed in Service.syncs
@@ -114,14 +114,14 @@ type Conn struct {
 	// What makes its requests wait:
 	flow      flowcontrol.State
 	tokenWait lease.TokenWait
-	pace      slowdown.Pace
+	pace      slowdown.RateLimiter
 	window    window.Window
 	queued    admission.QueueShare
 
 	// Its watches and its output:
 	watcher   watches.Watcher
 	feed      events.Feed
-	reconnect usage.Reconnect
+	reconnect usage.ReconnectThreshold
 	out       output.Output
 	sending   bool // a goroutine is sending the output
 	scheduled bool // a sender or the event loop will call send
@@ -129,8 +129,8 @@ type Conn struct {
 	stats     stats.Conn
 }
 
-// sessionTerms describe the session of a connection.
-type sessionTerms struct {
+// sessionInfo describe the session of a connection.
+type sessionInfo struct {
 	established bool
 	local       bool // only this server knows the session
 	timeoutMs   int32
@@ -179,7 +179,7 @@ func (c *Conn) Buffer() []byte {
 	s := c.s
 	requestsMayWait := s.frames.Admitted.Contended() || s.writes.OverLimit()
 	mayWait := requestsMayWait || s.unread.Budget().Contended() && s.hasManyConns()
-	return c.in.Space(mayWait)
+	return c.in.FreeSpace(mayWait)
 }
 
 // ReleaseBuffer frees the buffer, unless it holds the beginning of a request, and reports whether it did. A caller that
@@ -200,12 +200,12 @@ func (c *Conn) Received(n int, err error) {
 		c.in.NoteArrival(c.s.host.Now())
 	}
 	if c.tls.Bytes() > 0 {
-		c.tls.NoteRecord(&c.s.tlsBuffers, c.longestRecord(n))
+		c.tls.NoteRecord(&c.s.tlsBuffers, c.maxTLSRecordLength(n))
 	}
 }
 
-// longestRecord returns an upper bound for the length of the TLS records in a read of n bytes.
-func (c *Conn) longestRecord(n int) int {
+// maxTLSRecordLength returns an upper bound for the length of the TLS records in a read of n bytes.
+func (c *Conn) maxTLSRecordLength(n int) int {
 	if records, ok := c.socket.(usage.RecordReader); ok {
 		return min(n, records.LongestRecord())
 	}
@@ -217,35 +217,35 @@ func (c *Conn) Step() worker.Next {
 	if c.parked {
 		c.endPause()
 	}
-	if c.frame.Begun() {
+	if c.frame.HasClaim() {
 		c.mu.Lock()
-		c.frame.Continue()
+		c.frame.ClearWaitingForClient()
 		c.mu.Unlock()
 	}
-	c.stepTurns.Begin()
+	c.stepPermits.BeginStep()
 	next := c.step()
-	if c.frame.Begun() {
-		c.endLongFrame()
+	if c.frame.HasClaim() {
+		c.releaseLongFrame()
 	}
 	if next != worker.Done {
 		c.send()
 	}
-	c.stepTurns.End() // release the turn only now, because sending is part of the costly work
+	c.stepPermits.EndStep() // release the permit only now, because sending is part of the costly work
 	return worker.Next{State: next, At: c.wakeAt}
 }
 
 func (c *Conn) step() worker.State {
 	switch c.phase {
 	case greeting:
-		return c.greet()
+		return c.detectFourLetterWord()
 	case answeringWord:
-		return c.answerWord()
+		return c.answerFourLetterWord()
 	case connecting:
-		return c.connect()
+		return c.handleConnectRequest()
 	case attaching:
-		return c.attach()
+		return c.attachSession()
 	case inSession:
-		return c.serve()
+		return c.serveBufferedRequests()
 	case forwarded:
 		return c.awaitInput()
 	case unwatching:
@@ -260,21 +260,21 @@ func (c *Conn) awaitInput() worker.State {
 	if c.in.Err() != nil {
 		return c.onDisconnect()
 	}
-	if c.in.IsLong() {
-		return c.moreOfLongFrame()
+	if c.in.HasLongFrame() {
+		return c.awaitRestOfLongFrame()
 	}
 	return worker.Input
 }
 
-// greet distinguishes a four-letter word from the length of a frame.
-func (c *Conn) greet() worker.State {
+// detectFourLetterWord distinguishes a four-letter word from the length of a frame.
+func (c *Conn) detectFourLetterWord() worker.State {
 	b := c.in.Bytes()
 	if len(b) < wire.FrameHeaderBytes {
-		c.in.Expect(wire.FrameHeaderBytes)
+		c.in.SetFrameLength(wire.FrameHeaderBytes)
 		return c.awaitInput()
 	}
 	if string(b[:4]) == wire.Routed {
-		c.client.From().Routed = true
+		c.client.Connection().Routed = true
 		c.in.Skip(4)
 		return worker.Again
 	}
@@ -283,18 +283,18 @@ func (c *Conn) greet() worker.State {
 	if isWord && c.s.opt.Word != nil {
 		c.phase = answeringWord
 		c.mu.Lock()
-		c.stats.Word()
+		c.stats.CountFourLetterWord()
 		c.mu.Unlock()
 	}
 	return worker.Again
 }
 
-// answerWord answers a four-letter word, including any arguments after it.
-func (c *Conn) answerWord() worker.State {
+// answerFourLetterWord answers a four-letter word, including any arguments after it.
+func (c *Conn) answerFourLetterWord() worker.State {
 	b := c.in.Bytes()
 	reply, missing := c.s.opt.Word(c, string(b[:4]), b[4:])
 	if missing > 0 {
-		c.in.Expect(len(b) + missing)
+		c.in.SetFrameLength(len(b) + missing)
 		return c.awaitInput()
 	}
 	c.mu.Lock()
@@ -304,27 +304,27 @@ func (c *Conn) answerWord() worker.State {
 	return c.endInput()
 }
 
-// moreOfLongFrame asks for more of a long frame, as soon as there is memory for all of it.
-func (c *Conn) moreOfLongFrame() worker.State {
+// awaitRestOfLongFrame asks for more of a long frame, as soon as there is memory for all of it.
+func (c *Conn) awaitRestOfLongFrame() worker.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stage >= flushing {
 		return c.endInput()
 	}
-	if reason := c.frameMustWait(); reason != flowcontrol.None {
+	if reason := c.largeFramePauseReason(); reason != flowcontrol.None {
 		return c.pause(reason)
 	}
-	c.frame.AwaitClient(c.s.host.Now())
+	c.frame.MarkWaitingForClient(c.s.host.Now())
 	return worker.Input
 }
 
-// endLongFrame releases a long frame's reserved memory and its buffer, once the frame has been handled or dropped.
-func (c *Conn) endLongFrame() {
+// releaseLongFrame releases a long frame's reserved memory and its buffer, once the frame has been handled or dropped.
+func (c *Conn) releaseLongFrame() {
 	if len(c.in.Bytes()) > 0 {
 		return
 	}
 	c.in.Free()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.frame.End()
+	c.frame.Release()
 }

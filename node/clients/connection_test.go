@@ -110,13 +110,13 @@ func TestRequestsAreAnsweredInOrder(t *testing.T) {
 			}
 		}
 		var got []string
-		for turns := 0; len(got) < want && turns < 10_000; turns++ {
+		for permits := 0; len(got) < want && permits < 10_000; permits++ {
 			client.step()
 			for _, w := range srv.started {
 				w.Step()
 			}
 			srv.apply(portion)
-			if turns%5 == 0 && srv.readIndexRequested {
+			if permits%5 == 0 && srv.readIndexRequested {
 				srv.grantReadIndex()
 			}
 			client.allowOutput(70_000)
@@ -381,13 +381,13 @@ func TestThrottledClientCountsAsActive(t *testing.T) {
 	}
 	for range 3 {
 		srv.now += time.Second
-		if active := srv.service.Sweep(time.Second); len(active) != 1 {
+		if active := srv.service.SweepTimeouts(time.Second); len(active) != 1 {
 			t.Fatalf("%d sessions count as active, want the one that waits", len(active))
 		}
 	}
 	srv.settle()
-	srv.service.Sweep(time.Second)
-	if active := srv.service.Sweep(time.Second); len(active) != 0 {
+	srv.service.SweepTimeouts(time.Second)
+	if active := srv.service.SweepTimeouts(time.Second); len(active) != 0 {
 		t.Error("a silent client counts as active")
 	}
 }
@@ -428,7 +428,7 @@ func TestWritesInFlightAreLimited(t *testing.T) {
 func TestRequestsThatWaitedTooLongAreRefused(t *testing.T) {
 	srv := newServer(t, func(o *Options) { o.Throttle = Throttle{Requests: 10, RefuseWait: time.Millisecond} })
 	client := srv.connected()
-	srv.service.writes.Enter(11, 0)
+	srv.service.writes.Acquire(11, 0)
 	client.write(1, wire.OpCreate, create("/refused", 0))
 	client.write(2, wire.OpPing, nil)
 	for client.step() {
@@ -437,7 +437,7 @@ func TestRequestsThatWaitedTooLongAreRefused(t *testing.T) {
 		t.Errorf("%d waits are counted, want 1", n)
 	}
 	srv.now += 2 * time.Millisecond
-	srv.service.writes.Leave(11, 0)
+	srv.service.writes.Release(11, 0)
 	srv.settle()
 	expect(t, client, fmt.Sprintf("1:%d", wire.ErrThrottledOp), "-2:0")
 	if n := srv.service.Counters.Throttled.Load(); n != 1 {
@@ -493,17 +493,17 @@ func TestSilentConnectionsAreClosed(t *testing.T) {
 		t.Error("the sending side was not closed after the last reply of a session")
 	}
 	srv.now += 2 * time.Second
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	if client.closed || !closing.closed {
 		t.Errorf("after 2 s: closed %v and %v, want only the connection whose session has ended", client.closed, closing.closed)
 	}
 	srv.now += 9 * time.Second
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	if !client.closed {
 		t.Error("the connection of a client is open after 11 s of silence")
 	}
 	srv.settle()
-	if n := srv.service.Count(); n != 0 {
+	if n := srv.service.ConnectionCount(); n != 0 {
 		t.Errorf("%d connections are left", n)
 	}
 }
@@ -514,7 +514,7 @@ func TestServerWithoutLeaderServesNoClients(t *testing.T) {
 	client := srv.connected()
 	srv.service.SetMode(state.Closed, false)
 	srv.settle()
-	if !client.closed || srv.service.Count() != 0 {
+	if !client.closed || srv.service.ConnectionCount() != 0 {
 		t.Error("a connection is still open although the server serves no clients")
 	}
 	early := srv.dial()
@@ -533,7 +533,7 @@ func TestServerWithoutLeaderServesNoClients(t *testing.T) {
 	srv.now += leaderWaitMax
 	late := srv.dial()
 	late.connect(wire.ConnectResponse{})
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	srv.settle()
 	if !late.writeClosed || !waiting.writeClosed || len(late.out)+len(waiting.out) > 0 {
 		t.Error("without a new leader, clients are not disconnected")
@@ -595,15 +595,15 @@ func TestLocalSessionsSurvivePause(t *testing.T) {
 	srv := newServer(t, func(o *Options) { o.LocalSessions.Enabled = true })
 	client := srv.connected()
 	srv.now += time.Second
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	srv.now += time.Hour
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	if client.writeClosed {
 		t.Fatal("a session expired because the server was paused for an hour")
 	}
 	for range 12 {
 		srv.now += time.Second
-		srv.service.Sweep(time.Second)
+		srv.service.SweepTimeouts(time.Second)
 	}
 	if !client.writeClosed {
 		t.Error("a session with a timeout of 10 s exists after 12 s of silence")

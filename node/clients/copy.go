@@ -17,10 +17,10 @@ import (
 
 // Files reads the server's snapshots and log for clients (design note "Backups pull pieces"). Its caller holds no lock.
 type Files interface {
-	// Copy answers a wire.OpCopy. An error is a wire.ErrorCode if it is meant for the client.
-	Copy(*wire.CopyRequest) (wire.CopyResponse, error)
-	// BackupInvitation returns the invitation of the token with which a session has made this proof; "" for a wrong proof.
-	BackupInvitation(session uint64, proof []byte) string
+	// ServeCopyRequest answers a wire.OpCopy. An error is a wire.ErrorCode if it is meant for the client.
+	ServeCopyRequest(*wire.CopyRequest) (wire.CopyResponse, error)
+	// BackupInvitationPath returns the invitation of the token with which a session has made this proof; "" for a wrong proof.
+	BackupInvitationPath(session uint64, proof []byte) string
 	// AdmitsBackup reports whether the token with this invitation may copy the data.
 	AdmitsBackup(invitation string) bool
 }
@@ -69,7 +69,7 @@ func (t *tails) wake() {
 	t.count.Store(0)
 }
 
-// needsFiles reports whether a request needs a call of consultFiles before it can be handled.
+// needsFiles reports whether a request needs a call of prepareReplyFromFiles before it can be handled.
 func needsFiles(payload []byte) bool {
 	op := pipeline.OpOf(payload)
 	return op == wire.OpCopy || op == wire.OpAuth && backupProof(payload[wire.RequestHeaderBytes:]) != nil
@@ -85,16 +85,16 @@ func backupProof(body []byte) []byte {
 	return p.Auth
 }
 
-// consultFiles prepares the reply to a request, or returns false if that should wait for the next record. It may wait for the
+// prepareReplyFromFiles prepares the reply to a request, or returns false if that should wait for the next record. It may wait for the
 // disk, so the caller holds no lock.
-func (c *Conn) consultFiles(payload []byte) (isReady bool) {
+func (c *Conn) prepareReplyFromFiles(payload []byte) (isReady bool) {
 	if c.copying == nil {
 		c.copying = new(copying)
 	}
 	p, files, body := c.copying, c.s.opt.Files, payload[wire.RequestHeaderBytes:]
 	isLogin := pipeline.OpOf(payload) == wire.OpAuth
 	if isLogin {
-		p.invitation = files.BackupInvitation(c.session.Load(), backupProof(body))
+		p.invitation = files.BackupInvitationPath(c.session.Load(), backupProof(body))
 	}
 	hasToken := p.invitation != "" && files.AdmitsBackup(p.invitation) // a lease may end at any time
 	c.mu.Lock()
@@ -106,13 +106,13 @@ func (c *Conn) consultFiles(payload []byte) (isReady bool) {
 	}
 	var q wire.CopyRequest
 	var res wire.CopyResponse
-	res, p.code = c.readPiece(body, &q)
+	res, p.code = c.readBackupChunk(body, &q)
 	if p.code != wire.OK {
 		p.body = nil
 		return true
 	}
 	p.body, p.after = res.Append(nil), zxid.Zxid(q.Zxid)
-	return q.Part != wire.CopyTail || res.Zxid > q.Zxid || isClosing || c.s.host.Now() >= c.in.At()+tailWaitMax
+	return q.Part != wire.CopyTail || res.Zxid > q.Zxid || isClosing || c.s.host.Now() >= c.in.LastArrival()+tailWaitMax
 }
 
 // awaitRecord pauses the connection until the server has applied another record, or for at most tailWaitMax.
@@ -128,19 +128,19 @@ func (c *Conn) awaitRecord() worker.State {
 	return c.pause(flowcontrol.NextRecord)
 }
 
-// takePiece gives a request the reply that consultFiles has prepared.
+// takePiece gives a request the reply that prepareReplyFromFiles has prepared.
 func (c *Conn) takePiece(r *pipeline.Request) {
 	r.Body, r.Code, c.copying.body = c.copying.body, c.copying.code, nil
 	r.At = c.s.host.Now() // a wait for the next record would distort the server's latencies
 }
 
-// readPiece decodes a request into q, and answers it.
-func (c *Conn) readPiece(body []byte, q *wire.CopyRequest) (res wire.CopyResponse, code wire.ErrorCode) {
+// readBackupChunk decodes a request into q, and answers it.
+func (c *Conn) readBackupChunk(body []byte, q *wire.CopyRequest) (res wire.CopyResponse, code wire.ErrorCode) {
 	r := wire.NewReader(body)
 	q.Decode(&r)
 	c.mu.Lock()
-	byAddress, code := c.client.MayCopy(c.s.opt.PeersEncrypt)
-	names := c.client.Names()
+	byAddress, code := c.client.CheckBackupAccess(c.s.opt.PeersEncrypt)
+	names := c.client.IdentityNames()
 	c.mu.Unlock()
 	switch {
 	case code != wire.OK:
@@ -152,12 +152,12 @@ func (c *Conn) readPiece(body []byte, q *wire.CopyRequest) (res wire.CopyRespons
 	if c.s.copies.Add(1) > copiesMax {
 		return res, wire.ErrThrottledOp
 	}
-	res, err := c.s.opt.Files.Copy(q)
+	res, err := c.s.opt.Files.ServeCopyRequest(q)
 	if code, ok := errors.AsType[wire.ErrorCode](err); ok {
 		return res, code
 	}
 	if err != nil {
-		c.s.log.Refuse(clientlog.CopyFailed, c.client.Remote(), clientlog.Details{Cause: err})
+		c.s.log.LogRefusal(clientlog.CopyFailed, c.client.Remote(), clientlog.Details{Cause: err})
 		return res, wire.ErrSystem
 	}
 	if len(res.Data) > 0 && (!c.copying.logged || q.Part == wire.CopySnapshot && q.Offset == 0) {

@@ -65,7 +65,7 @@ type emptyLog struct {
 	srv **server
 }
 
-func (l emptyLog) Copy(*wire.CopyRequest) (wire.CopyResponse, error) {
+func (l emptyLog) ServeCopyRequest(*wire.CopyRequest) (wire.CopyResponse, error) {
 	return wire.CopyResponse{Zxid: int64((*l.srv).service.state.Current().Zxid)}, nil
 }
 
@@ -91,5 +91,5 @@ func TestTailWaitsForTheNextRecord(t *testing.T) {
 	backup.Wake()
 	srv.settle()
 	require.Equal(t, []string{"2:0"}, backup.replies())
-	require.Zero(t, backup.conn.stats.Latest().LastLatency)
+	require.Zero(t, backup.conn.stats.OwnStats().LastLatency)
 }

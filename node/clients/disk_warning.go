@@ -7,8 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
-// warnOfDisks is warnOfMemory for the limit that the disks set for the tree.
-func (s *Service) warnOfDisks(now time.Duration) {
+// warnOfDiskLimit is warnOfMemory for the limit that the disks set for the tree.
+func (s *Service) warnOfDiskLimit(now time.Duration) {
 	s.state.RLock()
 	u := usage.Usage{Part: usage.Tree, Bytes: s.state.Current().Tree.Bytes(), Max: s.state.DiskLimit().Bytes()}
 	s.state.RUnlock()
@@ -23,7 +23,7 @@ func (s *Service) warnOfDisks(now time.Duration) {
 			Str("code", string(diagnosis.DiskLimitNear)).Str("next", diagnosis.FreeTheDisk).
 			Msgf("other files fill the disk, so the tree takes %d%% of what the disks can carry, and growth is refused at 100%%", u.Bytes*100/u.Max)
 	default:
-		s.warningWithHolders(u).EmbedObject(diagnosis.DiskLimitNear).
+		s.warningWithTopConsumers(u).EmbedObject(diagnosis.DiskLimitNear).
 			Msgf("the tree takes %d%% of what the disks can carry, and growth is refused at 100%%", u.Bytes*100/u.Max)
 	}
 }

@@ -43,7 +43,7 @@ func TestWarningsOfTheDisksLimit(t *testing.T) {
 		disks.SetFilledByOthers(step.byOthers)
 		srv.now += step.after
 		log.Reset()
-		srv.service.Sweep(0)
+		srv.service.SweepTimeouts(0)
 		if step.want == "" {
 			require.NotContains(t, log.String(), "disks", "%+v", step)
 		} else {
@@ -65,7 +65,7 @@ func TestARefusalNamesTheLimitThatCausedIt(t *testing.T) {
 			p.stepAll()
 			srv.refuseFirst(why)
 			srv.settle()
-			srv.service.Sweep(0)
+			srv.service.SweepTimeouts(0)
 			if limit == 0 {
 				require.NotContains(t, log.String(), "disks")
 			} else {

@@ -22,11 +22,11 @@
 // and the owner of each limit. All other state belongs to the internal packages, whose types are the fields of Conn and
 // Service.
 //
-// Costly work, such as encoding a long reply, needs a turn: a permit that only a few connections can hold at a time
+// Costly work, such as encoding a long reply, needs a permit, which only a few connections can hold at a time
 // (see package budget). A sweep is the event loop's periodic visit to all connections (sweep.go).
 //
 // The event loop calls Reply, WatchEvent, SessionMoved and SessionClosed with the state write-locked,
-// ReadIndexReached with the state read-locked, and Flush, Hold and SetMode without a lock.
+// ReadIndexReached with the state read-locked, and Flush, HoldUntilLeader and SetMode without a lock.
 //
 // Package serving holds the state that says which clients are served. The event loop changes it through SetMode and
 // Hold.

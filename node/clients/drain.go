@@ -20,12 +20,12 @@ const (
 	groupMin  = 20
 )
 
-// TurnAway begins a drain: the server refuses all further clients. Clients that have a session are served until the
+// StopAccepting begins a drain: the server refuses all further clients. Clients that have a session are served until the
 // returned function disconnects them, one group in each call.
-func (s *Service) TurnAway() (disconnectGroup func() (remaining, inDoubt int)) {
+func (s *Service) StopAccepting() (disconnectGroup func() (remaining, inDoubt int)) {
 	// Refuse new clients before listing the connections, so that the list includes every connection that gets a
 	// session.
-	s.serving.Advance(serving.Refusing)
+	s.serving.AdvanceShutdown(serving.Refusing)
 	all := s.conns.All()
 	d := &drainingClients{staying: all, groupSize: max(groupMin, len(all)/groupsMax+1)}
 	return d.disconnectGroup
@@ -39,8 +39,8 @@ func (d *drainingClients) disconnectGroup() (remaining, inDoubt int) {
 	d.leaving = append(d.leaving, d.staying[:n]...)
 	d.staying = d.staying[n:]
 	d.leaving = slices.DeleteFunc(d.leaving, func(c *Conn) bool {
-		done := c.stepDrain()
-		if done && c.leftInDoubt() {
+		done := c.advanceDrain()
+		if done && c.hasLostWriteReply() {
 			d.inDoubt++
 		}
 		return done
@@ -48,19 +48,19 @@ func (d *drainingClients) disconnectGroup() (remaining, inDoubt int) {
 	return len(d.staying) + len(d.leaving), d.inDoubt
 }
 
-// leftInDoubt reports whether a connection has ended without the reply to a write.
-func (c *Conn) leftInDoubt() bool {
+// hasLostWriteReply reports whether a connection has ended without the reply to a write.
+func (c *Conn) hasLostWriteReply() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.delivery.Lost() {
+	if c.delivery.LostWriteReply() {
 		return true
 	}
 	return c.stage == closed && c.queue.Len() > 0
 }
 
-// stepDrain takes a connection one step toward its end, and reports whether the process may end without harm to its
+// advanceDrain takes a connection one step toward its end, and reports whether the process may end without harm to its
 // client.
-func (c *Conn) stepDrain() (done bool) {
+func (c *Conn) advanceDrain() (done bool) {
 	if !c.isClient.Load() || c.isForwarded.Load() {
 		return true // it has no session on this server
 	}
@@ -80,11 +80,11 @@ func (c *Conn) stepDrain() (done bool) {
 		// Tell the sidecar the current zxid. The other servers may have started after the connection's last reply, and
 		// could not resume it from that far back.
 		if c.sidecar != nil && c.stage < flushing {
-			if told := c.sidecar.TellPosition(c.s.state.Applied()); told {
+			if told := c.sidecar.SendResumeZxid(c.s.state.Applied()); told {
 				c.sendSoon()
 			}
 		}
-		c.closeResumable()
+		c.closeLettingSidecarResume()
 	}
 	return false
 }

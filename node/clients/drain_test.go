@@ -12,7 +12,7 @@ import (
 func TestDrain(t *testing.T) {
 	srv := newServer(t)
 	busy, idle := srv.connected(), srv.connected()
-	disconnectGroup := srv.service.TurnAway()
+	disconnectGroup := srv.service.StopAccepting()
 	if late := srv.dial(); late.connect(wire.ConnectResponse{}).SessionID != 0 || !late.writeClosed {
 		t.Error("a new client got a session")
 	}
@@ -49,7 +49,7 @@ func TestDrainWaitsForAnswersInTransit(t *testing.T) {
 	reader.write(1, wire.OpGetData, get("/a"))
 	srv.settle()
 	slowLink.undelivered, reader.undelivered = 100, 100
-	disconnectGroup := srv.service.TurnAway()
+	disconnectGroup := srv.service.StopAccepting()
 	disconnectGroup()
 	for range 5 {
 		srv.now += delivery.LingerTimeout / 2
@@ -84,7 +84,7 @@ func TestDrainForgetsDeliveredAnswers(t *testing.T) {
 	lostEarly.write(2, wire.OpPing, nil)
 	srv.settle()
 	lostEarly.undelivered = 20
-	disconnectGroup := srv.service.TurnAway()
+	disconnectGroup := srv.service.StopAccepting()
 	disconnectGroup()
 	lostLate.undelivered = 24
 	srv.now += delivery.LingerTimeout
@@ -101,9 +101,9 @@ func TestDrainCountsClientsInDoubt(t *testing.T) {
 	srv.connected()
 	busy.write(1, wire.OpCreate, create("/accepted", 1))
 	busy.step()
-	disconnectGroup := srv.service.TurnAway()
-	srv.service.Hold()
-	srv.service.LimitHold(time.Minute, true)
+	disconnectGroup := srv.service.StopAccepting()
+	srv.service.HoldUntilLeader()
+	srv.service.DisconnectOverdueHeldClients(time.Minute, true)
 	srv.now += time.Minute
 	if remaining, inDoubt := disconnectGroup(); remaining != 0 || inDoubt != 1 {
 		t.Errorf("%d clients are left and %d in doubt, want 0 and 1", remaining, inDoubt)
@@ -115,7 +115,7 @@ func TestClientsLeaveInGroups(t *testing.T) {
 	for range 2*groupMin + 1 {
 		srv.connected()
 	}
-	disconnectGroup := srv.service.TurnAway()
+	disconnectGroup := srv.service.StopAccepting()
 	for _, want := range []int{groupMin, 2 * groupMin, 2*groupMin + 1} {
 		disconnectGroup()
 		if got := len(slices.DeleteFunc(slices.Clone(srv.clients), func(client *peer) bool { return !client.writeClosed })); got != want {

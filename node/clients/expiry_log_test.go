@@ -16,11 +16,11 @@ func TestAStormOfExpiriesIsSummarized(t *testing.T) {
 	expiry := &tree.Expiry{Session: tree.Session{ID: 7, Owner: 2, TimeoutMs: 4000}, SilenceMs: 4100, Ephemerals: 3,
 		Client: tree.Client{Address: "10.0.0.7", Identities: []string{"digest:a\n\x1b\u009b"}}, Examples: []string{"/a\u202e"}}
 	for range 1000 {
-		srv.service.Expired(expiry)
+		srv.service.LogExpiry(expiry)
 	}
 	srv.now += expiryPeriod
-	srv.service.Sweep(time.Second)
-	srv.service.Expired(expiry)
+	srv.service.SweepTimeouts(time.Second)
+	srv.service.LogExpiry(expiry)
 	const line = `"session":"0x7","client":"10.0.0.7","identities":"digest:a\\n\\x1b\\u009b","client_server":2,"silence_ms":4100,` +
 		`"timeout_ms":4000,"ephemerals":3,"paths":"/a\\u202e"`
 	const summary = `"sessions":900,"ephemerals":2700,"clients":"10.0.0.7 (900)","client_servers":"2 (900)"`
@@ -35,7 +35,7 @@ func TestTheExpiryOfALocalSessionIsLogged(t *testing.T) {
 	client := srv.connected()
 	for range client.conn.terms.timeoutMs/1000 + 3 {
 		srv.now += time.Second
-		srv.service.Sweep(time.Second)
+		srv.service.SweepTimeouts(time.Second)
 	}
 	if got := log.String(); strings.Count(got, `"client":"10.0.0.1","client_server":1,"silence_ms":`) != 1 {
 		t.Error(got)

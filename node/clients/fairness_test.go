@@ -12,7 +12,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// After a quiet time, too, a long reply is not encoded before its turn.
+// After a quiet time, too, a long reply is not encoded before its permit.
 func TestEveryLongReplyNeedsATurn(t *testing.T) {
 	srv := newServer(t, func(o *Options) { o.CostlySteps = 1 })
 	client := srv.connected()
@@ -29,7 +29,7 @@ func TestEveryLongReplyNeedsATurn(t *testing.T) {
 		received := client.conn.Info().Received
 		client.write(1, op, body)
 		srv.settle()
-		wantPause(t, client, flowcontrol.ReplyTurn)
+		wantPause(t, client, flowcontrol.ReplyPermit)
 		require.Zero(t, client.conn.out.Len())
 		other.Release()
 		srv.settle()
@@ -48,7 +48,7 @@ func TestSmallerRepliesPassSlowReaders(t *testing.T) {
 		healthy.call(wire.OpCreate, create(fmt.Sprint("/", i), 900_000))
 		last = srv.slowReader(fmt.Sprint("/", i))
 	}
-	wantPause(t, last, flowcontrol.ReplyTurn)
+	wantPause(t, last, flowcontrol.ReplyPermit)
 	healthy.write(1, wire.OpGetData, get("/medium"))
 	healthy.write(2, wire.OpSetData, set("/"))
 	healthy.write(3, wire.OpMultiRead, wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpGetData), get("/medium")...)))
@@ -57,7 +57,7 @@ func TestSmallerRepliesPassSlowReaders(t *testing.T) {
 	require.Zero(t, srv.service.Counters.SlowClosed.Load())
 }
 
-// A slowed client must not pay again when its read begins again in its turn, or it would lose that turn each time.
+// A slowed client must not pay again when its read begins again in its permit, or it would lose that turn each time.
 func TestSlowedClientGetsALongReply(t *testing.T) {
 	srv := newServer(t)
 	client := srv.connected()
@@ -112,7 +112,7 @@ func besideSlowReaders(t *testing.T, size int) (*server, *peer) {
 	for i := 0; ; i++ {
 		path := fmt.Sprint("/", i)
 		healthy.call(wire.OpCreate, create(path, size))
-		if srv.slowReader(path).conn.Paused() == flowcontrol.ReplyTurn {
+		if srv.slowReader(path).conn.PauseReason() == flowcontrol.ReplyPermit {
 			return srv, healthy
 		}
 	}
@@ -126,10 +126,10 @@ func TestClientThatCatchesUpPassesSlowReaders(t *testing.T) {
 		c.write(int32(i+1), wire.OpGetData, get("/short"))
 	}
 	srv.settle()
-	require.Equal(t, flowcontrol.ReplyTurn, c.conn.Paused())
+	require.Equal(t, flowcontrol.ReplyPermit, c.conn.PauseReason())
 
 	c.undelivered = 0
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	srv.settle()
 	require.Len(t, c.replies(), 10)
 }
@@ -166,7 +166,7 @@ func TestStalledWatcherIsNotClosedForTheRepliesOfOthers(t *testing.T) {
 		for _, s := range slow {
 			s.undelivered++
 		}
-		srv.service.relieveReplies(srv.now)
+		srv.service.freeReplyMemory(srv.now)
 	}
 	require.True(t, srv.service.unread.Budget().Exhausted())
 	require.False(t, watcher.closed)

@@ -38,7 +38,7 @@ type server struct {
 func newServer(t testing.TB, change ...func(*Options)) *server {
 	providers, err := auth.New(auth.Options{})
 	require.NoError(t, err)
-	o := Options{Server: 1, IDs: LocalIDs(1, [16]byte{1}, 1), Auth: providers, Files: noFiles{},
+	o := Options{Server: 1, IDs: LocalSessionIDBase(1, [16]byte{1}, 1), Auth: providers, Files: noFiles{},
 		Limits: Limits{MinSessionMs: 1000, MaxSessionMs: 60_000, HandshakeTimeout: 10 * time.Second,
 			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: 20_000, RequestsPerClient: 8192}}
 	for _, f := range change {
@@ -84,7 +84,7 @@ func (srv *server) apply(n int) {
 		st.Spans = record.ExtendSpans(st.Spans, srv.zxid)
 		st.Tree.Apply(srv.zxid, &txn, st.Watches, srv.service, &srv.result)
 		if st.Results != nil {
-			st.Results.Note(srv.zxid, &txn, &srv.result)
+			st.Results.Add(srv.zxid, &txn, &srv.result)
 		}
 		srv.service.Reply(txn.Request, srv.zxid, &txn, &srv.result)
 		if !srv.result.Failed() {
@@ -94,12 +94,12 @@ func (srv *server) apply(n int) {
 			case tree.OpCloseSession:
 				srv.service.SessionClosed(&srv.result)
 			default:
-				srv.service.Written(&txn, &srv.result)
+				srv.service.OnWriteApplied(&txn, &srv.result)
 			}
 		}
 		_, srv.submits, _ = tree.CutFramed(srv.submits) // there may be new ones by now
 	}
-	srv.service.state.NoteApplied()
+	srv.service.state.PublishApplied()
 	srv.service.state.Unlock()
 	srv.service.Flush(false)
 }
@@ -212,12 +212,12 @@ func (p *peer) CloseWrite()       { p.writeClosed = true }
 func (p *peer) Close()            { p.closed = true }
 func (p *peer) Wake()             { p.awake = true }
 
-func (p *peer) HungUp() bool     { return p.hungUp || p.disconnected }
-func (p *peer) Undelivered() int { return p.undelivered }
+func (p *peer) HungUp() bool          { return p.hungUp || p.disconnected }
+func (p *peer) UndeliveredBytes() int { return p.undelivered }
 
 // The other cluster never answers.
 func (p *peer) Forward([]byte, []string) {}
-func (p *peer) Recall()                  { p.recalled = true }
+func (p *peer) StopForwarding()          { p.recalled = true }
 
 // allowOutput lets the client read this many bytes.
 func (p *peer) allowOutput(n int) {
@@ -227,7 +227,7 @@ func (p *peer) allowOutput(n int) {
 		p.pendingOutput, p.sendSpace = p.pendingOutput[accepted:], p.sendSpace-accepted
 		if len(p.pendingOutput) == 0 {
 			p.pendingOutput = nil
-			p.conn.Sent(nil)
+			p.conn.OnSendDone(nil)
 		}
 	}
 }
@@ -304,8 +304,8 @@ func syncOf(path string) []byte { return (&wire.PathRequest{Path: []byte(path)})
 // noFiles is a server that has removed all its files, and admits the token whose proof is "valid".
 type noFiles struct{}
 
-func (noFiles) Copy(*wire.CopyRequest) (wire.CopyResponse, error) {
+func (noFiles) ServeCopyRequest(*wire.CopyRequest) (wire.CopyResponse, error) {
 	return wire.CopyResponse{}, wire.ErrNoNode
 }
-func (noFiles) BackupInvitation(_ uint64, proof []byte) string { return string(proof) }
-func (noFiles) AdmitsBackup(invitation string) bool            { return invitation == "valid" }
+func (noFiles) BackupInvitationPath(_ uint64, proof []byte) string { return string(proof) }
+func (noFiles) AdmitsBackup(invitation string) bool                { return invitation == "valid" }

@@ -10,9 +10,9 @@ import (
 // until its client reconnects. So after the server has refused a request or withheld an event, it closes the connection
 // as soon as the cause is gone. The session continues (design note "Refusals suit the client libraries").
 
-// reconnectBelow arranges for Sweep to close the connection once the given part uses fewer than this many bytes. mu is
+// disconnectWhenUsageBelow arranges for SweepTimeouts to close the connection once the given part uses fewer than this many bytes. mu is
 // held.
-func (c *Conn) reconnectBelow(part usage.Part, bytes int64) {
+func (c *Conn) disconnectWhenUsageBelow(part usage.Part, bytes int64) {
 	if !c.dialect.SurvivesReconnect() {
 		return
 	}
@@ -20,24 +20,24 @@ func (c *Conn) reconnectBelow(part usage.Part, bytes int64) {
 	c.s.reconnects.Add(c.reconnect)
 }
 
-// reconnectWhenTreeHasSpace arranges for Sweep to close the connection once a full tree of this size has shrunk, or the limit of
+// disconnectWhenTreeHasSpace arranges for SweepTimeouts to close the connection once a full tree of this size has shrunk, or the limit of
 // the disks has risen. mu is held.
-func (c *Conn) reconnectWhenTreeHasSpace(treeBytes int64) {
-	c.reconnectBelow(usage.Tree, usage.TreeResumeBytes(treeBytes, c.s.opt.TreeBytesMax))
-	if disks := c.s.state.DiskLimit(); disks.Explains(treeBytes, c.s.opt.TreeBytesMax) {
-		c.reconnectBelow(usage.Disks, usage.TreeResumeBytes(disks.Fill(treeBytes), diskspace.Full))
+func (c *Conn) disconnectWhenTreeHasSpace(treeBytes int64) {
+	c.disconnectWhenUsageBelow(usage.Tree, usage.TreeLowWaterBytes(treeBytes, c.s.opt.TreeBytesMax))
+	if disks := c.s.state.DiskLimit(); disks.IsCauseOfRefusal(treeBytes, c.s.opt.TreeBytesMax) {
+		c.disconnectWhenUsageBelow(usage.Disks, usage.TreeLowWaterBytes(disks.UsedFraction(treeBytes), diskspace.Full))
 	}
 }
 
-// reconnectRefusedClients closes the connections of clients that were refused something at a limit, if enough
+// disconnectRefusedClientsToRetry closes the connections of clients that were refused something at a limit, if enough
 // space is free again. The caller holds no lock.
-func (s *Service) reconnectRefusedClients() {
+func (s *Service) disconnectRefusedClientsToRetry() {
 	highest := s.reconnects.Take()
-	if highest == (usage.Reconnect{}) {
+	if highest == (usage.ReconnectThreshold{}) {
 		return
 	}
-	parts := s.Memory()
-	diskFill := s.state.DiskLimit().Fill(parts[usage.Tree].Bytes)
+	parts := s.MemoryUsage()
+	diskFill := s.state.DiskLimit().UsedFraction(parts[usage.Tree].Bytes)
 	if !highest.IsDue(&parts, diskFill) {
 		s.reconnects.Add(highest)
 		return
@@ -47,7 +47,7 @@ func (s *Service) reconnectRefusedClients() {
 		switch {
 		case c.stage >= flushing:
 		case c.reconnect.IsDue(&parts, diskFill):
-			c.client.Refuse(clientlog.MemoryFreeAgain, clientlog.Details{})
+			c.client.LogRefusal(clientlog.MemoryFreeAgain, clientlog.Details{})
 			c.closeWhenSent()
 		default:
 			s.reconnects.Add(c.reconnect)
@@ -71,13 +71,13 @@ func (s *Service) applyReloadedPolicy() {
 		c.mu.Lock()
 		switch {
 		case c.stage >= flushing:
-		case c.client.Revoked(before, current):
-			c.client.Refuse(clientlog.LoginRevoked, clientlog.Details{})
+		case c.client.IsLoginRevoked(before, current):
+			c.client.LogRefusal(clientlog.LoginRevoked, clientlog.Details{})
 			c.closeWhenSent()
 		default:
-			c.client.ReportPassword()
-			if c.client.RefusedByOtherRules(current.Rules) {
-				c.client.Refuse(clientlog.RulesChanged, clientlog.Details{})
+			c.client.LogOutdatedPassword()
+			if c.client.RefusedByOutdatedRules(current.Rules) {
+				c.client.LogRefusal(clientlog.RulesChanged, clientlog.Details{})
 				c.closeWhenSent()
 			}
 		}

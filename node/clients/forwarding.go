@@ -5,10 +5,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/worker"
 )
 
-// forward proxies the client to another cluster during a migration: to the cluster that this one copies, or to the one
+// proxyToOtherCluster proxies the client to another cluster during a migration: to the cluster that this one copies, or to the one
 // that is replacing this one. If there is no such cluster, it closes the connection. This server answers none of the
 // client's requests itself (design note "New servers proxy their clients").
-func (c *Conn) forward() worker.State {
+func (c *Conn) proxyToOtherCluster() worker.State {
 	c.s.state.RLock()
 	m := c.s.state.Current().Tree.Mirror()
 	_, moved, _ := m.Successor()
@@ -20,12 +20,12 @@ func (c *Conn) forward() worker.State {
 	if c.in.Err() != nil {
 		return c.rejectConnection()
 	}
-	if len(servers) > 0 && c.client.From().TLS != nil && !tlsClients {
-		c.client.Refuse(clientlog.NotForwarded, clientlog.Details{})
+	if len(servers) > 0 && c.client.Connection().TLS != nil && !tlsClients {
+		c.client.LogRefusal(clientlog.NotForwarded, clientlog.Details{})
 		return c.rejectConnection()
 	}
 	if c.s.AccessRules() != nil {
-		c.client.Refuse(clientlog.Forwarded, clientlog.Details{})
+		c.client.LogRefusal(clientlog.Forwarded, clientlog.Details{})
 	}
 	c.isForwarded.Store(true)
 	c.phase = forwarded
@@ -36,11 +36,11 @@ func (c *Conn) forward() worker.State {
 // awaitsOtherCluster reports whether the client was forwarded, and no server of the other cluster has answered yet.
 func (c *Conn) awaitsOtherCluster() bool { return c.isForwarded.Load() && c.deadline.Load() != 0 }
 
-// Forwarded receives the result of Socket.Forward: whether a server of the other cluster has answered the client. If
+// OnProxyResult receives the result of Socket.Forward: whether a server of the other cluster has answered the client. If
 // none has, that cluster may have stopped, and this one may be about to take over. So the connection stays open, and
 // its connect request is handled again. Closing it would be slower, because many clients pause for up to a second
 // before they reconnect.
-func (c *Conn) Forwarded(answered bool) {
+func (c *Conn) OnProxyResult(answered bool) {
 	if answered {
 		c.deadline.Store(0)
 		c.in.Drop()

@@ -20,7 +20,7 @@ func TestTakeOverReconnectsUnansweredClients(t *testing.T) {
 		client := srv.dial()
 		client.conn.isForwarded.Store(true)
 		if answered {
-			client.conn.Forwarded(true)
+			client.conn.OnProxyResult(true)
 		}
 		srv.service.SetMode(state.Closed, false)
 		srv.service.SetMode(state.ReadWrite, false)
@@ -49,9 +49,9 @@ func TestTLSClientsAreForwardedOnlyIfAllowed(t *testing.T) {
 		}
 		client := srv.dial()
 		if c.withTLS {
-			require.True(t, client.conn.Secure(&tls.ConnectionState{}))
+			require.True(t, client.conn.AuthenticateTLS(&tls.ConnectionState{}))
 		}
-		client.conn.forward()
+		client.conn.proxyToOtherCluster()
 		require.Equal(t, c.forwarded, client.conn.isForwarded.Load(), "%+v", c)
 	}
 }

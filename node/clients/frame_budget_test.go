@@ -90,7 +90,7 @@ func TestManyWritersWait(t *testing.T) {
 		}
 		bystander.write(1, wire.OpSetData, set("/"))
 		srv.stepClients()
-		if bystander.conn.queue.Writes() != 1 {
+		if bystander.conn.queue.WritesInFlight() != 1 {
 			t.Errorf("%s: the short write of another client waits", name)
 		}
 		srv.settle()
@@ -109,13 +109,13 @@ func TestLongWriteCountsOnceItIsAdmitted(t *testing.T) {
 	first := srv.connected()
 	second := srv.connected()
 	write := append(wire.AppendInt(wire.AppendInt(nil, 1), int32(wire.OpSetData)), setTo(100_000)...)
-	if admitted, _ := first.conn.prepare(write); !admitted {
+	if admitted, _ := first.conn.prepareForRequest(write); !admitted {
 		t.Fatal("the first write must wait")
 	}
-	if admitted, _ := second.conn.prepare(write); admitted {
+	if admitted, _ := second.conn.prepareForRequest(write); admitted {
 		t.Error("the second write has passed the limit")
 	}
-	first.conn.submit() // nothing, as after an invalid request
+	first.conn.submitWrites() // nothing, as after an invalid request
 	srv.wantNothingCounted()
 }
 
@@ -131,7 +131,7 @@ func TestShortWritesKeepNoLongWriteOut(t *testing.T) {
 	srv.stepClients()
 	long.write(1, wire.OpSetData, setTo(10_000))
 	srv.stepClients()
-	if long.conn.queue.Writes() != 1 {
+	if long.conn.queue.WritesInFlight() != 1 {
 		t.Error("the long write waits for short ones, which can come without end")
 	}
 	srv.settle()
@@ -182,7 +182,7 @@ func TestStalledFrameLosesItsMemory(t *testing.T) {
 	stalled.in = stalled.in[:100_000]
 	srv.settle()
 	srv.now += stalledAfter
-	srv.service.Sweep(stalledAfter)
+	srv.service.SweepTimeouts(stalledAfter)
 	if stalled.closed {
 		t.Fatal("a slow client was disconnected, although no other one waits")
 	}
@@ -191,7 +191,7 @@ func TestStalledFrameLosesItsMemory(t *testing.T) {
 	srv.settle()
 	expect(t, next)
 	leaver.conn.abort()
-	if active := srv.service.Sweep(stalledAfter); len(active) == 0 {
+	if active := srv.service.SweepTimeouts(stalledAfter); len(active) == 0 {
 		t.Error("a client that waits for space does not count as active")
 	}
 	srv.settle()
@@ -227,7 +227,7 @@ func TestUnauthenticatedClientsHaveTheirOwnBudget(t *testing.T) {
 	expect(t, client, "1:0")
 
 	srv.now += stalledAfter
-	srv.service.Sweep(stalledAfter)
+	srv.service.SweepTimeouts(stalledAfter)
 	srv.settle()
 	if !withoutLogin.closed {
 		t.Error("an unauthenticated client that has stalled keeps the memory of the next one")
@@ -267,14 +267,14 @@ func TestFrameBehindUnreadRepliesLosesItsMemory(t *testing.T) {
 	frozen.write(1, wire.OpSetData, set("/"))
 	frozen.write(2, wire.OpGetData, get("/large"))
 	frozen.write(3, wire.OpSetData, setTo(200_000))
-	for !frozen.conn.frame.Begun() {
+	for !frozen.conn.frame.HasClaim() {
 		frozen.step()
 	}
 	srv.apply(-1)
 	next.write(1, wire.OpSetData, setTo(200_000))
 	srv.settle()
 	srv.now += stalledAfter
-	srv.service.Sweep(stalledAfter)
+	srv.service.SweepTimeouts(stalledAfter)
 	srv.settle()
 	expect(t, next, "1:0")
 	srv.wantNothingCounted()
@@ -296,12 +296,12 @@ func TestLongWriteWaitsOnlyForBytes(t *testing.T) {
 	}
 	long.write(1, wire.OpSetData, setTo(5000))
 	long.stepAll()
-	if long.conn.queue.Writes() != 0 {
+	if long.conn.queue.WritesInFlight() != 0 {
 		t.Error("it has passed the limit for bytes")
 	}
 	srv.apply(1)
 	long.stepAll()
-	if long.conn.queue.Writes() != 1 {
+	if long.conn.queue.WritesInFlight() != 1 {
 		t.Error("it waits for the short writes of others")
 	}
 }
@@ -311,19 +311,19 @@ func TestTLSBuffersUseFreeMemoryFirst(t *testing.T) {
 	const count = 10
 	srv := newServer(t, func(o *Options) {
 		o.SessionsBytesMax = (count + 1) * ConnectionBytes
-		o.RoomBytes = 1 << 20
+		o.TotalMemoryBytes = 1 << 20
 	})
 	for range count {
 		client := srv.connected()
-		client.conn.Secure(&tls.ConnectionState{})
+		client.conn.AuthenticateTLS(&tls.ConnectionState{})
 		client.call(wire.OpSetData, setTo(20_000))
 	}
-	srv.service.Sweep(stalledAfter)
-	if u := srv.service.Memory()[usage.Sessions]; u.Bytes > u.Max || slices.ContainsFunc(srv.clients, func(client *peer) bool { return client.writeClosed }) {
+	srv.service.SweepTimeouts(stalledAfter)
+	if u := srv.service.MemoryUsage()[usage.Sessions]; u.Bytes > u.Max || slices.ContainsFunc(srv.clients, func(client *peer) bool { return client.writeClosed }) {
 		t.Errorf("memory is free, but the sessions count as %d of %d bytes, or one was disconnected", u.Bytes, u.Max)
 	}
 	srv.clients[0].call(wire.OpCreate, create("/large", 600_000))
-	if u := srv.service.Memory()[usage.Sessions]; u.Bytes <= u.Max {
+	if u := srv.service.MemoryUsage()[usage.Sessions]; u.Bytes <= u.Max {
 		t.Errorf("the tree has taken that memory, but the sessions count as %d of %d bytes", u.Bytes, u.Max)
 	}
 }
@@ -333,12 +333,12 @@ func TestTLSBuffersAreCountedAndFreed(t *testing.T) {
 	limit := int64(count * (ConnectionBytes + usage.TLSIdleBytes + usage.TLSRecordBytes/2))
 	srv := newServer(t, func(o *Options) {
 		o.SessionsBytesMax = limit
-		o.RoomBytes = 1
+		o.TotalMemoryBytes = 1
 	})
 	for range count {
-		srv.connected().conn.Secure(&tls.ConnectionState{})
+		srv.connected().conn.AuthenticateTLS(&tls.ConnectionState{})
 	}
-	used := func() int64 { return srv.service.Memory()[usage.Sessions].Bytes }
+	used := func() int64 { return srv.service.MemoryUsage()[usage.Sessions].Bytes }
 	if used() < count*(ConnectionBytes+usage.TLSIdleBytes) {
 		t.Errorf("%d sessions with TLS count as %d bytes", count, used())
 	}
@@ -349,7 +349,7 @@ func TestTLSBuffersAreCountedAndFreed(t *testing.T) {
 	if used() <= limit {
 		t.Errorf("after long records, they count as %d bytes", used())
 	}
-	srv.service.Sweep(stalledAfter)
+	srv.service.SweepTimeouts(stalledAfter)
 	left := 0
 	for _, client := range srv.clients {
 		if client.writeClosed {

@@ -72,7 +72,7 @@ func TestLeakedSessionsStopOnlyTheirAddress(t *testing.T) {
 	if connect("10.0.0.1", wire.ConnectRequest{Operator: true}).SessionID == 0 {
 		t.Error("an operator got no session")
 	}
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
 	logs(t, &log, "memory for the sessions", `"largest_client":"10.0.0.1"`)
 	logs(t, &log, "a new session was refused", "10.0.0.1:1")
 }
@@ -86,14 +86,14 @@ func TestWarningsNameSubtreeClientAndQuota(t *testing.T) {
 	for _, body := range [][]byte{create("/app", 0), create("/app/jobs", 0), create("/zookeeper/quota/app", 0), limits.Append(nil)} {
 		client.call(wire.OpCreate, body)
 	}
-	if srv.service.Sweep(0); log.Len() > 0 && strings.Contains(log.String(), "warn") {
+	if srv.service.SweepTimeouts(0); log.Len() > 0 && strings.Contains(log.String(), "warn") {
 		t.Fatalf("a small tree causes a warning: %s", &log)
 	}
 	for i := range 8 {
 		client.call(wire.OpCreate, create(fmt.Sprint("/app/jobs/", i), 10_000))
 	}
-	srv.service.Sweep(0)
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
+	srv.service.SweepTimeouts(0)
 	logs(t, &log, "memory for the tree", `"largest_subtree":"/app/jobs"`, `"largest_client":"10.0.0.1:5"`)
 	logs(t, &log, "exceeds a quota", "/app", "10.0.0.1:5")
 	if n := strings.Count(log.String(), `"warn"`); n != 2 {

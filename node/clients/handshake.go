@@ -10,15 +10,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// connect handles the client's first request.
-func (c *Conn) connect() worker.State {
-	payload, ok := c.in.Frame(c.s.opt.FrameBytesMax)
+// handleConnectRequest handles the client's first request.
+func (c *Conn) handleConnectRequest() worker.State {
+	payload, ok := c.in.PeekFrame(c.s.opt.FrameBytesMax)
 	if ok && payload == nil {
 		return c.awaitInput()
 	}
 	c.isClient.Store(true) // set the flag before reading the mode, so that SetMode cannot miss this client
 	if !ok {
-		c.dialect.RefuseFrame(c.in.Bytes(), false)
+		c.dialect.LogInvalidFrame(c.in.Bytes(), false)
 		return c.rejectConnection()
 	}
 	var req wire.ConnectRequest
@@ -34,12 +34,12 @@ func (c *Conn) connect() worker.State {
 	case handshake.AwaitLeader:
 		return c.awaitLeader()
 	case handshake.Forward:
-		return c.forward()
+		return c.proxyToOtherCluster()
 	case handshake.Accept:
 	}
-	c.noteOffer(r.Rest())
-	c.in.Skip(c.in.Need())
-	c.client.Introduce(req.Operator, mode)
+	c.parseSidecarOffer(r.Rest())
+	c.in.Skip(c.in.FrameLength())
+	c.client.SetConnectInfo(req.Operator, mode)
 	c.deadline.Store(0)
 	c.attempt.Begin(&req, min(max(req.TimeoutMs, c.s.opt.MinSessionMs), c.s.opt.MaxSessionMs), mode, c.s.host.Now())
 	c.phase = attaching
@@ -75,23 +75,23 @@ func (c *Conn) retryConnect() {
 	}
 }
 
-// attach creates the session, or takes it over from an earlier connection. It is called again until that has
+// attachSession creates the session, or takes it over from an earlier connection. It is called again until that has
 // succeeded or failed.
-func (c *Conn) attach() worker.State {
-	if c.sessionMustWait() {
+func (c *Conn) attachSession() worker.State {
+	if c.pauseIfNewSessionThrottled() {
 		return worker.Parked
 	}
 	if !c.attempt.Submitted() {
 		// A client that has hung up may be using its session elsewhere by now (rule no-attach-for-a-client-that-left).
 		// A server whose process was frozen finds such stale connect requests when it continues.
-		if c.attempt.Wanted().ID != 0 && c.delivery.HungUp() {
+		if c.attempt.RequestedSession().ID != 0 && c.delivery.HungUp() {
 			c.abort()
 			return c.endInput()
 		}
-		if refused := c.refuseContinuation(); refused {
+		if refused := c.refuseSidecarResume(); refused {
 			return c.endInput()
 		}
-		c.attempt.KeepTimeout(c.s.state)
+		c.attempt.KeepExistingTimeout(c.s.state)
 		c.requestSession()
 	}
 	c.mu.Lock()
@@ -99,7 +99,7 @@ func (c *Conn) attach() worker.State {
 	if c.stage >= flushing {
 		return c.endInput()
 	}
-	if again := c.attempt.Repeat(); again {
+	if again := c.attempt.ShouldRetry(); again {
 		return worker.Again
 	}
 	if !c.terms.established {
@@ -113,7 +113,7 @@ func (c *Conn) attach() worker.State {
 // global one, it submits the transaction that creates or attaches it.
 func (c *Conn) requestSession() {
 	s := c.s
-	wanted := localsession.Request{Session: c.attempt.Wanted(), Mode: c.attempt.Mode(), NewIsLocal: s.admitter.NewSessionsAreLocal(c.attempt.Mode())}
+	wanted := localsession.Request{Session: c.attempt.RequestedSession(), Mode: c.attempt.Mode(), NewIsLocal: s.admitter.NewSessionsAreLocal(c.attempt.Mode())}
 	mayMove := c.sidecar != nil && s.opt.ResultHistoryBytes > 0
 	if mayMove && s.opt.LocalSessions.Upgrade && wanted.Mode != state.ReadOnly {
 		// A sidecar can move only global sessions. This grants nothing new, because any client could get a global
@@ -133,10 +133,10 @@ func (c *Conn) requestSession() {
 		c.closeWhenSent()
 	case localsession.Unknown:
 		c.lease.Begin(s.host.Now(), session.TimeoutMs)
-		txn := c.attempt.Submit(c.id, s.host)
+		txn := c.attempt.SessionTransaction(c.id, s.host)
 		txn.Origin = s.opt.Server
 		txn.Request = tree.RequestNumber(c.id, c.queue.NextSequence())
-		txn.Identities = c.client.Reader().Identities
+		txn.Identities = c.client.TreeReader().Identities
 		s.loop.Submit(tree.AppendFramed(nil, &txn))
 		s.loop.Wake(false) // many clients may connect at once; let the loop order them together
 	case localsession.Wait:
@@ -146,7 +146,7 @@ func (c *Conn) requestSession() {
 // onStaleAttach handles the leader's refusal to attach the session to this connection, because it has ordered another
 // connection's attach first. mu is held.
 func (c *Conn) onStaleAttach() {
-	if repeat := c.attempt.NoteOvertaken(c.s.host.Now()); repeat {
+	if repeat := c.attempt.OnStaleAttach(c.s.host.Now()); repeat {
 		c.wake(flowcontrol.SessionDecided)
 	} else {
 		c.closeWhenSent()
@@ -162,10 +162,10 @@ func (c *Conn) onSessionResult(res *tree.Result) {
 		if res.Failed() {
 			c.closeWhenSent() // the write that needed the upgrade fails, too
 		}
-	case res.Failed(), c.sidecar != nil && !c.sidecar.MayAccept(res.Session.ID):
+	case res.Failed(), c.sidecar != nil && !c.sidecar.MayResumeSession(res.Session.ID):
 		c.answerConnect(&tree.Session{})
 	case c.lease.NearlyExpired(c.s.host.Now()): // the transaction took so long that the session may be about to expire
-		c.abortUnconfirmed()
+		c.abortOnExpiredLease()
 	default:
 		c.answerConnect(&res.Session)
 	}
@@ -174,21 +174,21 @@ func (c *Conn) onSessionResult(res *tree.Result) {
 // answerConnect replies to the connect request with the session s. An empty s tells the client that its session has
 // expired, and closes the connection. mu is held.
 func (c *Conn) answerConnect(s *tree.Session) {
-	frame := c.attempt.Reply(s, s.ID != 0 && c.client.ReadOnly())
+	frame := c.attempt.ConnectResponse(s, s.ID != 0 && c.client.ReadOnly())
 	if c.sidecar != nil && s.ID != 0 && !c.terms.local {
-		frame = c.sidecar.Accept(frame)
+		frame = c.sidecar.AppendResumeTerms(frame)
 	}
 	c.out.Write(frame)
-	c.stats.Connect(len(frame), c.s.host.Now())
+	c.stats.CountConnect(len(frame), c.s.host.Now())
 	if s.ID == 0 {
 		c.closeWhenSent()
 		return
 	}
-	if c.attempt.Wanted().ID == 0 {
-		c.stats.NewSession()
+	if c.attempt.RequestedSession().ID == 0 {
+		c.stats.CountNewSession()
 	}
 	c.session.Store(s.ID)
-	c.client.Reader().Session = s.ID
+	c.client.TreeReader().Session = s.ID
 	c.terms.timeoutMs = s.TimeoutMs
 	c.terms.password = s.Password
 	c.terms.established = true

@@ -8,48 +8,48 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Hold keeps connections, watches and local sessions while there is no leader. No new request is accepted, not even a
+// HoldUntilLeader keeps connections, watches and local sessions while there is no leader. No new request is accepted, not even a
 // ping (rule silent-without-a-leader). SetMode ends the hold: with ReadWrite the clients go on, and otherwise they are
 // disconnected.
-func (s *Service) Hold() {
-	if s.serving.State() != serving.ReadWrite && !s.holding() {
+func (s *Service) HoldUntilLeader() {
+	if s.serving.State() != serving.ReadWrite && !s.isWaitingForLeader() {
 		return // only the clients of a server in ReadWrite mode can continue with a new leader
 	}
 	// Call this before the state changes, so that a client that connects in between also waits for a leader.
 	s.admitter.ExpectLeader()
-	s.serving.Become(serving.Holding)
-	s.forgetReports()
+	s.serving.TransitionTo(serving.Holding)
+	s.discardUnconfirmedSessionReports()
 }
 
-// endHold lets the clients continue after a hold.
-func (s *Service) endHold() {
-	s.EndLeases(0)
+// resumeHeldClients lets the clients continue after a hold.
+func (s *Service) resumeHeldClients() {
+	s.DisconnectExpiringLeases(0)
 	s.releasedAt.Store(int64(s.host.Now()))
-	s.serving.Become(serving.ReadWrite)
+	s.serving.TransitionTo(serving.ReadWrite)
 	for _, c := range s.conns.All() {
 		c.awaitsLeader.Store(false)
 		c.notify(flowcontrol.LeaderFound)
 	}
 }
 
-// LimitHold disconnects the clients that wait for a leader, if they should try another server instead. The argument
+// DisconnectOverdueHeldClients disconnects the clients that wait for a leader, if they should try another server instead. The argument
 // 'isolated' says how long this server has suspected that other servers are serving clients. The argument 'alone' is
 // true if it has no contact with a quorum.
-func (s *Service) LimitHold(isolated time.Duration, alone bool) {
+func (s *Service) DisconnectOverdueHeldClients(isolated time.Duration, alone bool) {
 	now := s.host.Now()
 	for _, c := range s.conns.All() {
-		c.limitHold(now, isolated, alone)
+		c.disconnectIfHeldTooLong(now, isolated, alone)
 	}
 }
 
-func (c *Conn) limitHold(now, isolated time.Duration, alone bool) {
+func (c *Conn) disconnectIfHeldTooLong(now, isolated time.Duration, alone bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stage >= flushing {
 		return
 	}
 	if !c.terms.established {
-		if c.attempt.MayHaveGivenUp(now) {
+		if c.attempt.ClientMayHaveTimedOut(now) {
 			c.abortLocked()
 		}
 		return
@@ -66,32 +66,32 @@ func (c *Conn) limitHold(now, isolated time.Duration, alone bool) {
 	}
 }
 
-// Awaited implements replica.Waiters.
-func (s *Service) Awaited(txn *tree.Transaction) bool {
+// IsAwaited implements replica.Waiters.
+func (s *Service) IsAwaited(txn *tree.Transaction) bool {
 	awaited := false
 	if c := s.conns.Find(tree.RequestConnection(txn.Request)); c != nil {
-		awaited = c.confirmAwaited(txn)
+		awaited = c.stillAwaits(txn)
 	}
 	if !awaited {
-		s.locals.Finished(txn)
+		s.locals.OnWriteFinished(txn)
 	}
 	return awaited
 }
 
-// confirmAwaited reports whether the connection still waits for a transaction. It closes the connection first if the
+// stillAwaits reports whether the connection still waits for a transaction. It closes the connection first if the
 // client may have given up on it.
-func (c *Conn) confirmAwaited(txn *tree.Transaction) bool {
+func (c *Conn) stillAwaits(txn *tree.Transaction) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if txn.Op == tree.OpAttachSession && (c.attempt.MayHaveGivenUp(c.s.host.Now()) || c.delivery.HungUp()) {
+	if txn.Op == tree.OpAttachSession && (c.attempt.ClientMayHaveTimedOut(c.s.host.Now()) || c.delivery.HungUp()) {
 		c.abortLocked() // the attach would take the session away from the client's new connection
 	}
 	return c.stage < flushing
 }
 
-// Abandon implements replica.Waiters. It closes the connection that waits for txn. If the session is a local one, it
+// AbandonWrite implements replica.Waiters. It closes the connection that waits for txn. If the session is a local one, it
 // also ends the session, because nothing else could keep the write from being applied after the client has reconnected.
-func (s *Service) Abandon(txn *tree.Transaction) {
+func (s *Service) AbandonWrite(txn *tree.Transaction) {
 	if txn.Settings&tree.SettingLocalSession != 0 {
 		s.locals.Remove(txn.Session)
 	}
@@ -103,6 +103,6 @@ func (s *Service) Abandon(txn *tree.Transaction) {
 	defer c.mu.Unlock()
 	if c.stage < flushing {
 		s.Counters.HoldClosed.Add(1)
-		c.closeResumable()
+		c.closeLettingSidecarResume()
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // sweep reports the active sessions, and returns them.
-func (srv *server) sweep() []uint64 { return srv.service.Sweep(100 * time.Millisecond) }
+func (srv *server) sweep() []uint64 { return srv.service.SweepTimeouts(100 * time.Millisecond) }
 
 // takeSubmitted removes and returns the only submitted transaction, so that it is never applied.
 func (srv *server) takeSubmitted() *tree.Transaction {
@@ -38,7 +38,7 @@ func TestHeldClientsGetNoAnswer(t *testing.T) {
 	client := srv.connected()
 	client.write(1, wire.OpCreate, create("/a", 0))
 	client.step()
-	srv.service.Hold()
+	srv.service.HoldUntilLeader()
 	client.write(wire.XidPing, wire.OpPing, nil)
 	client.write(2, wire.OpGetData, get("/a"))
 	srv.settle()
@@ -64,10 +64,10 @@ func TestLimitsOfAHold(t *testing.T) {
 	} {
 		srv := newServer(t)
 		client := srv.connected()
-		srv.service.Hold()
+		srv.service.HoldUntilLeader()
 		srv.now += test.age * time.Millisecond
-		srv.service.EndLeases(time.Second)
-		srv.service.LimitHold(test.isolated*time.Millisecond, test.alone)
+		srv.service.DisconnectExpiringLeases(time.Second)
+		srv.service.DisconnectOverdueHeldClients(test.isolated*time.Millisecond, test.alone)
 		if counted := srv.service.Counters.HoldClosed.Load() + srv.service.Counters.Unconfirmed.Load(); client.closed != test.closed || (counted == 1) != test.closed {
 			t.Errorf("%s: closed is %t, and %d are counted", name, client.closed, counted)
 		}
@@ -80,7 +80,7 @@ func TestReportIsRepeatedAfterABreak(t *testing.T) {
 	client := srv.connected()
 	srv.now += 5 * time.Second
 	srv.sweep()
-	srv.service.Hold()
+	srv.service.HoldUntilLeader()
 	if active := srv.sweep(); len(active) > 0 {
 		t.Errorf("sessions %x are reported without a leader", active)
 	}
@@ -91,7 +91,7 @@ func TestReportIsRepeatedAfterABreak(t *testing.T) {
 		t.Errorf("sessions %x are reported after the hold, want one", active)
 	}
 	srv.now += 2100 * time.Millisecond
-	if srv.service.EndLeases(time.Second); !client.closed {
+	if srv.service.DisconnectExpiringLeases(time.Second); !client.closed {
 		t.Error("the client is still connected, although no report has been confirmed for 8 of its 10 s")
 	}
 }
@@ -113,7 +113,7 @@ func TestAbandonedAttachIsNotResent(t *testing.T) {
 		attach := srv.takeSubmitted()
 		srv.now += test.waited
 		client.hungUp = test.hungUp
-		if got := srv.service.Awaited(attach); got != test.awaited || client.closed == test.awaited {
+		if got := srv.service.IsAwaited(attach); got != test.awaited || client.closed == test.awaited {
 			t.Errorf("%+v: awaited is %t, closed is %t", test, got, client.closed)
 		}
 	}
@@ -131,8 +131,8 @@ func TestLocalSessionAfterALostWrite(t *testing.T) {
 		write := srv.takeSubmitted()
 		second.requestSession(session)
 		if !lost {
-			srv.service.Abandon(write)
-		} else if srv.service.Awaited(write) {
+			srv.service.AbandonWrite(write)
+		} else if srv.service.IsAwaited(write) {
 			t.Error("the write of a closed connection is awaited")
 		}
 		srv.settle()

@@ -34,8 +34,8 @@ func (c *Conn) ID() uint64 { return c.id }
 func (c *Conn) Info() Info {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.stats.Latest()
-	tls := c.client.From().TLS
+	s := c.stats.OwnStats()
+	tls := c.client.Connection().TLS
 	return Info{
 		Remote:       c.client.Remote(),
 		Session:      c.session.Load(),
@@ -59,7 +59,7 @@ func (c *Conn) Info() Info {
 func (c *Conn) Client() tree.Client {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return tree.ClientOf(c.client.List())
+	return tree.ClientOf(c.client.Identities())
 }
 
 // Session returns the client's session id, and its address with the port. The id is 0 if the client has no session, or
@@ -73,25 +73,25 @@ func (c *Conn) Session() (id uint64, remote string) {
 	return id, c.client.Remote()
 }
 
-// Sees returns a function that reports whether the client may list every ancestor of a path. The function is not safe
+// PathVisibility returns a function that reports whether the client may list every ancestor of a path. The function is not safe
 // for concurrent use, and its caller holds no lock.
-func (c *Conn) Sees() func(path string) bool {
+func (c *Conn) PathVisibility() func(path string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.client.Sees()
+	return c.client.PathVisibility()
 }
 
-// Grown returns the bytes that the connection's writes have added to the tree.
-func (c *Conn) Grown() int64 { return c.treeGrowth.Load() }
+// BytesAddedToTree returns the bytes that the connection's writes have added to the tree.
+func (c *Conn) BytesAddedToTree() int64 { return c.treeGrowth.Load() }
 
-// Watcher returns the connection's number in the registry of watches.
-func (c *Conn) Watcher() tree.WatcherID { return tree.WatcherID(c.id) }
+// WatcherID returns the connection's number in the registry of watches.
+func (c *Conn) WatcherID() tree.WatcherID { return tree.WatcherID(c.id) }
 
 // Connections returns the connections in order of creation.
 func (s *Service) Connections() []*Conn { return s.conns.All() }
 
-// Count returns the number of connections.
-func (s *Service) Count() int { return s.conns.Count() }
+// ConnectionCount returns the number of connections.
+func (s *Service) ConnectionCount() int { return s.conns.Count() }
 
 // SessionOf returns the session of the connection with this number, or 0.
 func (s *Service) SessionOf(id tree.WatcherID) uint64 {

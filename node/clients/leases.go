@@ -10,7 +10,7 @@ import (
 // LeaseStart returns when the session's lease began. A lease is the period for which the session is sure to last; see
 // package lease. No leader can have begun to count down the session's timeout before the lease began. LeaseStart
 // returns 0 if the connection has no global session.
-func (c *Conn) LeaseStart() time.Duration { return c.lease.Start() }
+func (c *Conn) LeaseStart() time.Duration { return c.lease.StartTime() }
 
 // ReadIndexConfirmed notes that a leader with a quorum has granted the read indexes up to this round. This server need
 // not have applied them.
@@ -19,72 +19,72 @@ func (s *Service) ReadIndexConfirmed(round uint64) { s.reports.Confirm(round, s.
 // renewLease extends c's lease if the leader has confirmed a report of the session's activity. It closes the connection
 // if the confirmation came too late.
 func (s *Service) renewLease(c *Conn) {
-	inTime := s.reports.Renew(&c.lease, c.session.Load() != 0)
+	inTime := s.reports.RenewLease(&c.lease, c.session.Load() != 0)
 	if !inTime {
-		s.endLease(c)
+		s.disconnectIfLeaseExpiring(c)
 	}
 }
 
-// hasLeasedSession reports whether the connection has a global session.
-func (c *Conn) hasLeasedSession() bool { return c.lease.Exists() && c.session.Load() != 0 }
+// hasGlobalSession reports whether the connection has a global session.
+func (c *Conn) hasGlobalSession() bool { return c.lease.Exists() && c.session.Load() != 0 }
 
-// forgetReports discards the reports of active sessions that the leader has not confirmed, and marks these sessions as
+// discardUnconfirmedSessionReports discards the reports of active sessions that the leader has not confirmed, and marks these sessions as
 // active, so that they are reported again. The reports may have been lost with the link to the leader, so the grant of
 // a later read index must not confirm them.
-func (s *Service) forgetReports() {
+func (s *Service) discardUnconfirmedSessionReports() {
 	for _, c := range s.conns.All() {
 		s.renewLease(c)
 		if had := c.lease.ClearReports(); had && c.lease.Exists() {
 			c.active.Store(true)
 		}
 	}
-	s.reports.Forget()
+	s.reports.DiscardUnconfirmed()
 }
 
-// EndLeases disconnects the clients whose sessions the leader may be about to expire; see package lease.
+// DisconnectExpiringLeases disconnects the clients whose sessions the leader may be about to expire; see package lease.
 //
 // A read index follows each report of active sessions. As long as this server applies each of these read indexes within
-// the given interval, EndLeases disconnects no client: only silent clients can then lose their sessions, and this
+// the given interval, DisconnectExpiringLeases disconnects no client: only silent clients can then lose their sessions, and this
 // server learns of it at once. It is not enough that the leader grants the read indexes promptly, because the record
 // that ends a session may still be waiting to be applied.
 //
-// The event loop calls EndLeases once in every interval. Each call also renews the loop token, without which
+// The event loop calls DisconnectExpiringLeases once in every interval. Each call also renews the loop token, without which
 // connections accept no requests.
-func (s *Service) EndLeases(interval time.Duration) {
+func (s *Service) DisconnectExpiringLeases(interval time.Duration) {
 	now := s.host.Now()
-	s.renewLoopToken(now, interval)
-	if !s.holding() && !s.reports.Overdue(now, interval) {
+	s.renewLoopLivenessToken(now, interval)
+	if !s.isWaitingForLeader() && !s.reports.Overdue(now, interval) {
 		return
 	}
 	for _, c := range s.conns.All() {
 		s.renewLease(c)
-		if c.hasLeasedSession() && c.lease.NearlyExpired(now) {
-			s.endLease(c)
+		if c.hasGlobalSession() && c.lease.NearlyExpired(now) {
+			s.disconnectIfLeaseExpiring(c)
 		}
 	}
 }
 
-func (s *Service) endLease(c *Conn) {
+func (s *Service) disconnectIfLeaseExpiring(c *Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.abortUnconfirmed()
+	c.abortOnExpiredLease()
 }
 
-// abortUnconfirmed closes a connection whose lease has ended. mu is held.
-func (c *Conn) abortUnconfirmed() {
+// abortOnExpiredLease closes a connection whose lease has ended. mu is held.
+func (c *Conn) abortOnExpiredLease() {
 	if c.stage == closed {
 		return
 	}
 	c.abortLocked()
-	c.client.Refuse(clientlog.LeaseEnded, clientlog.Details{})
+	c.client.LogRefusal(clientlog.LeaseEnded, clientlog.Details{})
 }
 
-// renewLoopToken renews the token that tells connections that the event loop is running. If the token had expired, the
-// loop has stalled. In that case renewLoopToken first disconnects the clients whose sessions may have expired by now,
+// renewLoopLivenessToken renews the token that tells connections that the event loop is running. If the token had expired, the
+// loop has stalled. In that case renewLoopLivenessToken first disconnects the clients whose sessions may have expired by now,
 // or could expire before the loop knows whether this server still has a leader. After the renewal, it wakes the
 // remaining connections.
-func (s *Service) renewLoopToken(now, period time.Duration) {
-	if period == 0 { // the call comes from endHold, not from the event loop's timer
+func (s *Service) renewLoopLivenessToken(now, period time.Duration) {
+	if period == 0 { // the call comes from resumeHeldClients, not from the event loop's timer
 		return
 	}
 	var conns []*Conn
@@ -93,8 +93,8 @@ func (s *Service) renewLoopToken(now, period time.Duration) {
 	}
 	for _, c := range conns {
 		s.renewLease(c)
-		if c.hasLeasedSession() && !c.lease.OutlastsRecovery(now, period) {
-			s.endLease(c)
+		if c.hasGlobalSession() && !c.lease.OutlastsLoopStall(now, period) {
+			s.disconnectIfLeaseExpiring(c)
 		}
 	}
 	s.loopToken.Renew(now, period)
@@ -103,22 +103,22 @@ func (s *Service) renewLoopToken(now, period time.Duration) {
 	}
 }
 
-// checkLoopToken reports whether the loop token is valid. If it is not, the event loop has stalled and cannot end
+// isLoopAlive reports whether the loop token is valid. If it is not, the event loop has stalled and cannot end
 // leases, so the connection closes itself when its lease is about to end. mu is held.
-func (c *Conn) checkLoopToken() bool {
+func (c *Conn) isLoopAlive() bool {
 	valid, leaseEnds := c.tokenWait.Check(&c.s.loopToken, &c.lease, c.s.host.Now())
 	if leaseEnds {
-		c.abortUnconfirmed()
+		c.abortOnExpiredLease()
 	}
 	return valid
 }
 
-// checkLeaseOfQueue closes the connection if its lease is about to end while the loop token is expired. A sender calls
-// it before it answers queued requests. If the client reads slowly, answering them can take long, and checkLoopToken
+// closeIfLeaseEndsDuringStall closes the connection if its lease is about to end while the loop token is expired. A sender calls
+// it before it answers queued requests. If the client reads slowly, answering them can take long, and isLoopAlive
 // does not run in that time. mu is held.
-func (c *Conn) checkLeaseOfQueue() {
+func (c *Conn) closeIfLeaseEndsDuringStall() {
 	now := c.s.host.Now()
 	if c.s.loopToken.Expired(now) && c.lease.NearlyExpired(now) {
-		c.abortUnconfirmed()
+		c.abortOnExpiredLease()
 	}
 }

@@ -30,7 +30,7 @@ func TestHoldEndsWithACheckOfTheLeases(t *testing.T) {
 	old := srv.connected()
 	srv.now += 5 * time.Second
 	young := srv.connected()
-	srv.service.Hold()
+	srv.service.HoldUntilLeader()
 	srv.now += 4 * time.Second
 	srv.service.SetMode(state.ReadWrite, false)
 	if !old.closed || young.closed {
@@ -61,7 +61,7 @@ func TestUpgradedSessionHasALease(t *testing.T) {
 	srv.settle()
 	srv.sweep()
 	srv.now += 9 * time.Second
-	srv.service.EndLeases(time.Second)
+	srv.service.DisconnectExpiringLeases(time.Second)
 	if !client.closed {
 		t.Error("the client is still connected, although no report has been confirmed for 9 of its 10 s")
 	}

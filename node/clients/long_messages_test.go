@@ -29,7 +29,7 @@ func TestLongMessagesNameTheirZnodes(t *testing.T) {
 	server.settle()
 	client.write(5, wire.OpCreate, create("/list/above", 1_300_000))
 	server.settle()
-	server.service.Sweep(time.Second)
+	server.service.SweepTimeouts(time.Second)
 	for _, path := range []string{"/list", "/closed/near", "/list/above"} {
 		if !strings.Contains(log.String(), `"path":"`+path+`"`) {
 			t.Errorf("the log does not name %s: %s", path, log.String())
@@ -37,7 +37,7 @@ func TestLongMessagesNameTheirZnodes(t *testing.T) {
 	}
 	var got []string
 	for _, m := range server.service.LongMessages(time.Minute) {
-		got = append(got, m.Kind+" "+server.dial().conn.PathOf(&m))
+		got = append(got, m.Kind+" "+server.dial().conn.VisiblePathOf(&m))
 	}
 	if want := []string{"reply /list", "request /closed/…", "request /list/above"}; !slices.Equal(got, want) {
 		t.Errorf("a client without a login learns %q, want %q", got, want)

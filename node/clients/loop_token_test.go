@@ -19,7 +19,7 @@ func TestStalledLoopSilencesConnections(t *testing.T) {
 		srv.settle()
 		return len(client.replies()) > 0
 	}
-	srv.service.EndLeases(period)
+	srv.service.DisconnectExpiringLeases(period)
 	srv.now += loopTokenPeriods * period
 	if !answersPing() {
 		t.Fatal("no answer while the loop token is valid")
@@ -28,7 +28,7 @@ func TestStalledLoopSilencesConnections(t *testing.T) {
 	if answersPing() || client.closed {
 		t.Fatalf("an answer without the loop, or the connection was closed (%t) early in its lease", client.closed)
 	}
-	srv.service.EndLeases(period)
+	srv.service.DisconnectExpiringLeases(period)
 	if srv.settle(); len(client.replies()) != 1 {
 		t.Fatal("the waiting ping was not answered when the loop returned")
 	}
@@ -47,11 +47,11 @@ func TestStalledLoopSilencesConnections(t *testing.T) {
 func TestReturningLoopEndsLeasesThatAreOver(t *testing.T) {
 	srv := newServer(t)
 	old := srv.connected()
-	srv.service.EndLeases(time.Second)
+	srv.service.DisconnectExpiringLeases(time.Second)
 	srv.now += 3 * time.Second
 	young := srv.connected()
 	srv.now += 7 * time.Second
-	if srv.service.EndLeases(time.Second); !old.closed || young.closed {
+	if srv.service.DisconnectExpiringLeases(time.Second); !old.closed || young.closed {
 		t.Errorf("closed after 10 of 10 s: %t; after 7: %t", old.closed, young.closed)
 	}
 }
@@ -61,9 +61,9 @@ func TestReturningLoopEndsLeasesThatAreNearlyOver(t *testing.T) {
 	const period = 125 * time.Millisecond
 	srv := newServer(t)
 	client := srv.connected()
-	srv.service.EndLeases(period)
+	srv.service.DisconnectExpiringLeases(period)
 	srv.now += 10*time.Second - period
-	if srv.service.EndLeases(period); !client.closed {
+	if srv.service.DisconnectExpiringLeases(period); !client.closed {
 		t.Error("the connection stays open, and would get answers after its lease")
 	}
 }
@@ -74,7 +74,7 @@ func TestGrantRenewsTheLease(t *testing.T) {
 	client := srv.connected()
 	for range 20 {
 		srv.now += time.Second
-		srv.service.EndLeases(time.Second / 2)
+		srv.service.DisconnectExpiringLeases(time.Second / 2)
 		client.write(wire.XidPing, wire.OpPing, nil)
 		client.step()
 		srv.sweep()
@@ -137,7 +137,7 @@ func TestLaggingServerEndsTheLeaseOfASilentClient(t *testing.T) {
 				srv.grantReadIndex()
 			}
 			srv.now += 900 * time.Millisecond
-			srv.service.EndLeases(time.Second / 2)
+			srv.service.DisconnectExpiringLeases(time.Second / 2)
 		}
 		if client.closed != lags {
 			t.Errorf("the server lags: %t; it has disconnected a client that was silent for 9 of its 10 s: %t", lags, client.closed)
@@ -154,7 +154,7 @@ func TestQueuedReadsDoNotOutlastTheLease(t *testing.T) {
 	for xid := range int32(100) {
 		client.write(xid, wire.OpGetData, get("/large"))
 	}
-	srv.service.EndLeases(125 * time.Millisecond)
+	srv.service.DisconnectExpiringLeases(125 * time.Millisecond)
 	srv.advanceTime(2 * flowcontrol.ReaderTimeout)
 	for second := 1; second <= 9; second++ {
 		client.allowOutput(310_000)

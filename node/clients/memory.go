@@ -21,10 +21,10 @@ const ConnectionBytes = 10 << 10
 // Bytes estimates the memory of the connection while it is idle.
 func (c *Conn) Bytes() int64 { return ConnectionBytes + c.tls.Bytes() }
 
-// Memory returns the usage of each part. The caller holds no lock.
-func (s *Service) Memory() [usage.Parts]usage.Usage {
+// MemoryUsage returns the usage of each part. The caller holds no lock.
+func (s *Service) MemoryUsage() [usage.Parts]usage.Usage {
 	parts := s.memoryWithoutTLS()
-	parts[usage.Sessions].Bytes += s.tlsBuffers.Excess(s.opt.RoomBytes, parts)
+	parts[usage.Sessions].Bytes += s.tlsBuffers.ExcessBytes(s.opt.TotalMemoryBytes, parts)
 	return parts
 }
 
@@ -42,9 +42,9 @@ func (s *Service) memoryWithoutTLS() [usage.Parts]usage.Usage {
 	}
 }
 
-// Holders names the subtree and the client that use the most memory of a Part. Its strings are short and valid UTF-8,
+// TopConsumers names the subtree and the client that use the most memory of a Part. Its strings are short and valid UTF-8,
 // and empty if no subtree or client stands out.
-type Holders struct {
+type TopConsumers struct {
 	Subtree      string
 	SubtreeBytes int64
 	Client       string // a client of this server: its address, with a port unless the part is PartSessions
@@ -52,11 +52,11 @@ type Holders struct {
 	ClientBytes  int64
 }
 
-// Largest finds the largest users of the part u.Part. It visits every connection. The caller holds no lock.
-func (s *Service) Largest(u usage.Usage) Holders {
+// TopConsumersOf finds the largest users of the part u.Part. It visits every connection. The caller holds no lock.
+func (s *Service) TopConsumersOf(u usage.Usage) TopConsumers {
 	switch u.Part {
 	case usage.Tree:
-		return s.largestInTree(u.Bytes)
+		return s.largestSubtree(u.Bytes)
 	case usage.Watches:
 		return s.largestWatcher()
 	default:
@@ -64,13 +64,13 @@ func (s *Service) Largest(u usage.Usage) Holders {
 	}
 }
 
-// largestInTree names the largest subtree. It also names the client that has added the most bytes, if these are more
+// largestSubtree names the largest subtree. It also names the client that has added the most bytes, if these are more
 // than 1 % of the tree.
-func (s *Service) largestInTree(treeBytes int64) (h Holders) {
+func (s *Service) largestSubtree(treeBytes int64) (h TopConsumers) {
 	for _, c := range s.conns.All() {
 		grown := c.treeGrowth.Load()
 		if grown > max(h.ClientBytes, treeBytes/100) {
-			h = holder(c, grown)
+			h = consumerOf(c, grown)
 		}
 	}
 	s.state.RLock()
@@ -81,16 +81,16 @@ func (s *Service) largestInTree(treeBytes int64) (h Holders) {
 	return h
 }
 
-func (s *Service) largestWatcher() Holders {
+func (s *Service) largestWatcher() TopConsumers {
 	list := s.watchers()
 	if len(list) == 0 {
-		return Holders{}
+		return TopConsumers{}
 	}
-	return holder(list[0].Conn, list[0].bytes)
+	return consumerOf(list[0].Conn, list[0].bytes)
 }
 
 // largestAddress names the address whose connections and recent sessions use the most memory.
-func (s *Service) largestAddress() (h Holders) {
+func (s *Service) largestAddress() (h TopConsumers) {
 	bytes := map[string]int64{}
 	for _, c := range s.conns.All() {
 		bytes[c.client.Address()] += c.Bytes()
@@ -100,14 +100,14 @@ func (s *Service) largestAddress() (h Holders) {
 	}
 	for _, address := range slices.Sorted(maps.Keys(bytes)) {
 		if bytes[address] > h.ClientBytes {
-			h = Holders{Client: address, ClientBytes: bytes[address]}
+			h = TopConsumers{Client: address, ClientBytes: bytes[address]}
 		}
 	}
 	return h
 }
 
-func holder(c *Conn, bytes int64) Holders {
-	return Holders{Client: c.client.Remote(), Session: c.session.Load(), ClientBytes: bytes}
+func consumerOf(c *Conn, bytes int64) TopConsumers {
+	return TopConsumers{Client: c.client.Remote(), Session: c.session.Load(), ClientBytes: bytes}
 }
 
 type watcher struct {
@@ -135,7 +135,7 @@ func (s *Service) watchers() (list []watcher) {
 // warnOfMemory logs a warning once a minute for each part that is near its limit, and logs one more line when the part
 // is no longer near it.
 func (s *Service) warnOfMemory(now time.Duration) {
-	for _, u := range s.Memory() {
+	for _, u := range s.MemoryUsage() {
 		warnings := &s.memoryWarnings[u.Part]
 		switch {
 		case u.NearLimit():
@@ -150,14 +150,14 @@ func (s *Service) warnOfMemory(now time.Duration) {
 }
 
 func (s *Service) logNearLimit(u usage.Usage) {
-	s.warningWithHolders(u).Str("setting", usage.Setting(u.Part)).EmbedObject(diagnosis.MemoryLow).
+	s.warningWithTopConsumers(u).Str("setting", usage.LimitSettingName(u.Part)).EmbedObject(diagnosis.MemoryLow).
 		Msgf("the memory for the %s is %d%% full, and growth is refused at 100%%; 'zabkeeper top' shows who uses it",
 			u.Part, u.Bytes*100/u.Max)
 }
 
-// warningWithHolders begins a warning about a part, and names its largest users.
-func (s *Service) warningWithHolders(u usage.Usage) *zerolog.Event {
-	h := s.Largest(u)
+// warningWithTopConsumers begins a warning about a part, and names its largest users.
+func (s *Service) warningWithTopConsumers(u usage.Usage) *zerolog.Event {
+	h := s.TopConsumersOf(u)
 	e := s.opt.Log.Warn().Int64("bytes", u.Bytes).Int64("limit", u.Max) //nolint:zerologlint // the caller sends it
 	if h.Subtree != "" {
 		e.Str("largest_subtree", h.Subtree).Int64("subtree_bytes", h.SubtreeBytes)

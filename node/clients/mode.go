@@ -17,7 +17,7 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 	case serving.Closed: // there are no clients to disconnect
 	case serving.Holding:
 		if next == serving.ReadWrite {
-			s.endHold()
+			s.resumeHeldClients()
 			return
 		}
 		sessions := s.disconnectAll(gracefully)
@@ -29,11 +29,11 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 		s.disconnectAll(gracefully)
 	}
 	s.replyCache.Clear() // the state may have been replaced
-	s.serving.Become(next)
+	s.serving.TransitionTo(next)
 	for _, c := range s.conns.All() {
 		c.retryConnect()
 		if next == serving.ReadWrite && c.awaitsOtherCluster() {
-			c.socket.Recall() // a server of the other cluster may have accepted the connection, but never answer
+			c.socket.StopForwarding() // a server of the other cluster may have accepted the connection, but never answer
 		}
 	}
 }
@@ -41,7 +41,7 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 // disconnectAll closes the service, and ends its connections and local sessions. It returns how many clients had a
 // session.
 func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
-	s.serving.Become(serving.Closed)
+	s.serving.TransitionTo(serving.Closed)
 	s.locals.RemoveAll()
 	for _, c := range s.conns.All() {
 		c.lease.ClearReports() // unconfirmed reports may be lost with the link, so a later grant must not confirm them
@@ -52,7 +52,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 		switch {
 		case c.isForwarded.Load(): // a forwarded connection ends when the other cluster closes it
 		case gracefully:
-			c.closeResumable()
+			c.closeLettingSidecarResume()
 		case c.isClient.Load(): // a four-letter word may ask why the service ended, so let it finish
 			c.abortLocked()
 		}
@@ -63,7 +63,7 @@ func (s *Service) disconnectAll(gracefully bool) (sessions uint64) {
 
 // Close closes all connections and accepts no new ones.
 func (s *Service) Close() {
-	s.serving.Advance(serving.Stopped) // first, so that no connection is added after the list is made
+	s.serving.AdvanceShutdown(serving.Stopped) // first, so that no connection is added after the list is made
 	s.locals.RemoveAll()
 	for _, c := range s.conns.All() {
 		c.abort()
@@ -72,5 +72,5 @@ func (s *Service) Close() {
 	s.shedder.wake()
 }
 
-// holding reports whether the clients wait for a leader.
-func (s *Service) holding() bool { return s.serving.State() == serving.Holding }
+// isWaitingForLeader reports whether the clients wait for a leader.
+func (s *Service) isWaitingForLeader() bool { return s.serving.State() == serving.Holding }

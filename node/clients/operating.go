@@ -16,14 +16,14 @@ func (s *Service) EndLocalSessions(matches func(session uint64, c tree.Client) b
 	return ended
 }
 
-// Shed closes this percentage of the connections and returns how many it closed. Clients continue their
+// ShedConnections closes this percentage of the connections and returns how many it closed. Clients continue their
 // sessions on other servers.
-func (s *Service) Shed(percentage int) int {
+func (s *Service) ShedConnections(percentage int) int {
 	all := s.Connections()
 	all = all[:(len(all)*percentage+99)/100]
 	for _, c := range all {
 		c.mu.Lock()
-		c.closeResumable()
+		c.closeLettingSidecarResume()
 		c.mu.Unlock()
 	}
 	return len(all)

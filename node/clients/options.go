@@ -33,9 +33,9 @@ type Limits struct {
 	// IntakeBytesMax is the memory for long requests that are being received. 0 means four times the effective
 	// WriteBytesMax.
 	IntakeBytesMax int64
-	// RoomBytes is the total memory for the tree, the watches, the sessions and the buffers of TLS. 0 means no limit.
+	// TotalMemoryBytes is the total memory for the tree, the watches, the sessions and the buffers of TLS. 0 means no limit.
 	// TLS buffers count toward SessionsBytesMax only to the extent that they do not fit into this memory.
-	RoomBytes int64
+	TotalMemoryBytes int64
 
 	// HistoryBytes is the memory for the recent watch events. 0 means that none are kept.
 	HistoryBytes int64
@@ -76,7 +76,7 @@ type Options struct {
 	Reconfig   bool
 	ServerZero bool // clients know the server wire.NumberOfZero as 0
 	MemberList memberlist.Policy
-	Operators  auth.Operators
+	Operators  auth.AdminAddresses
 	Files      Files
 	// PeersEncrypt says that the servers encrypt between them. A copy of the data must then be encrypted too.
 	PeersEncrypt bool
@@ -97,9 +97,9 @@ type LocalSessions struct {
 	Upgrade bool
 }
 
-// LocalIDs returns the part of local session ids that is unique to this run of this server. The argument 'boot' is the
+// LocalSessionIDBase returns the part of local session ids that is unique to this run of this server. The argument 'boot' is the
 // number of starts that the data directory has counted, and 'incarnation' distinguishes the directory from earlier
 // ones.
-func LocalIDs(server zxid.ServerID, incarnation [16]byte, boot uint64) uint64 {
-	return localsession.IDs(server, incarnation, boot)
+func LocalSessionIDBase(server zxid.ServerID, incarnation [16]byte, boot uint64) uint64 {
+	return localsession.IDBase(server, incarnation, boot)
 }

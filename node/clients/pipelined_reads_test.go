@@ -90,7 +90,7 @@ func TestPipelinesTakeTurnsOnlyInACrowd(t *testing.T) {
 		p.conn.ReleaseBuffer() // as an idle connection does
 		p.pipeline(reads, "/")
 		p.step()
-		wantPause(t, p, flowcontrol.ReplyTurn)
+		wantPause(t, p, flowcontrol.ReplyPermit)
 	}
 	if !first.awake || second.awake {
 		t.Errorf("the first has a permit: %v, the second: %v; want only the first, so that a processor stays free", first.awake, second.awake)
@@ -118,9 +118,9 @@ func TestPipelinesThatAreNotReadGiveWay(t *testing.T) {
 	}
 	reader.pipeline(reads, "/a")
 	srv.settle()
-	wantPause(t, reader, flowcontrol.ReplyTurn)
+	wantPause(t, reader, flowcontrol.ReplyPermit)
 	for range 10 { // the frozen clients that are ahead in the line take the memory first
-		srv.service.relieveReplies(srv.now)
+		srv.service.freeReplyMemory(srv.now)
 		srv.now += stalledAfter
 		srv.settle()
 	}

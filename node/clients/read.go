@@ -17,24 +17,24 @@ import (
 //
 //  1. It waits for the connection's earlier requests (see answerOrEnqueue), and for the client to read their replies (outputFull).
 //  2. It is attempted with a size limit that fits only a short reply. Nearly all reads end here.
-//  3. A long reply takes CPU time and memory, so it needs a turn: a permit from the budget for replies (see package
+//  3. A long reply takes CPU time and memory, so it needs a permit from the budget for replies (see package
 //     budget). Many short replies in a row need one too, if the server has very many clients or is short of memory. The
-//     partial reply is withdrawn, and the read begins again when its turn comes.
-//  4. In its turn, the read reuses the reply that other readers of the znode have got, or else encodes its own.
+//     partial reply is withdrawn, and the read begins again when it has the permit.
+//  4. With the permit, the read reuses the reply that other readers of the znode have got, or else encodes its own.
 //
-// The exception is a read between two writes in flight. It never waits for a turn, because the second write could
+// The exception is a read between two writes in flight. It never waits for a permit, because the second write could
 // change its result in the meantime (between_writes.go).
 
-// read answers a read, unless it must wait for a turn or closes the connection. The state is locked, and mu is held.
-func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.Turns) (answered bool) {
+// read answers a read, unless it must wait for a permit or closes the connection. The state is locked, and mu is held.
+func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, permits *budget.Permits) (answered bool) {
 	short := c.s.thresholds.longReply
-	allowed := c.allowance(turns)
+	allowed := c.replyBytesAllowed(permits)
 	if allowed == 0 {
-		c.awaitReplyTurn(turns, short)
+		c.awaitReplyPermit(permits, short)
 		return false
 	}
-	q := query{op: r.Op, body: r.Body, reply: c.out.Begin(header)}
-	if q.op == wire.OpLinearizable && !q.unwrap() {
+	q := pendingRead{op: r.Op, body: r.Body, reply: c.out.BeginReply(header)}
+	if q.op == wire.OpLinearizable && !q.unwrapLinearizable() {
 		q.reply.Fail(wire.ErrMarshalling)
 		c.finishReply(r, q.reply.End())
 		return true
@@ -43,33 +43,33 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, turns *budget.
 	bytesMax, known := short, c.longReplyBytes
 	c.longReplyBytes = 0
 	if allowed > short {
-		bytesMax = c.firstAttemptBytes(q.op, known, allowed)
+		bytesMax = c.firstReadSizeLimit(q.op, known, allowed)
 	}
 	if needs := c.tryRead(&q, bytesMax); needs > 0 {
 		needs = max(needs, known)
-		claim, ready := c.readLong(&q, needs, allowed)
+		claim, ready := c.readLongReply(&q, needs, allowed)
 		if !ready {
 			c.longReplyBytes = needs
-			q.reply.Withdraw()
-			c.awaitReplyTurn(turns, claim)
+			q.reply.Discard()
+			c.awaitReplyPermit(permits, claim)
 			return false
 		}
 	}
-	c.client.ReportRead(q.op)
+	c.client.LogRefusedRead(q.op)
 	size, answered := c.finishRead(r, &q)
 	if !answered {
 		return false
 	}
-	if turns.Has(c.s.unread.Budget()) {
-		c.out.ChargeTo(turns.Spend(size), size)
+	if permits.Has(c.s.unread.Budget()) {
+		c.out.ChargeTo(permits.Spend(size), size)
 	}
 	c.finishReply(r, size)
 	return true
 }
 
-// firstAttemptBytes returns the size limit for the first attempt at a read that may have a long reply. It chooses the
+// firstReadSizeLimit returns the size limit for the first attempt at a read that may have a long reply. It chooses the
 // limit so that no work is done twice: a reply that may be in the cache is not encoded.
-func (c *Conn) firstAttemptBytes(op wire.OpCode, knownBytes, allowed int) int {
+func (c *Conn) firstReadSizeLimit(op wire.OpCode, knownBytes, allowed int) int {
 	if !replycache.Shareable(op) {
 		return allowed
 	}
@@ -79,8 +79,8 @@ func (c *Conn) firstAttemptBytes(op wire.OpCode, knownBytes, allowed int) int {
 	return c.s.thresholds.longReply
 }
 
-// query is a read that is being answered.
-type query struct {
+// pendingRead is a read that is being answered.
+type pendingRead struct {
 	op     wire.OpCode
 	body   []byte
 	reply  output.Reply
@@ -88,8 +88,8 @@ type query struct {
 	shared *replycache.Reply // the cached body of the reply; nil if the body is in the field 'reply'
 }
 
-// unwrap replaces a linearizable read by the read inside it, and reports whether that is well formed.
-func (q *query) unwrap() bool {
+// unwrapLinearizable replaces a linearizable read by the read inside it, and reports whether that is well formed.
+func (q *pendingRead) unwrapLinearizable() bool {
 	var inner wire.LinearizableRequest
 	r := wire.NewReader(q.body)
 	inner.Decode(&r)
@@ -97,14 +97,14 @@ func (q *query) unwrap() bool {
 	return r.OK() && inner.Op.Class() == wire.ClassRead
 }
 
-// allowance returns how long the next reply may be. It returns 0 if even a short reply must wait for a turn.
-func (c *Conn) allowance(turns *budget.Turns) int {
+// replyBytesAllowed returns how long the next reply may be. It returns 0 if even a short reply must wait for a permit.
+func (c *Conn) replyBytesAllowed(permits *budget.Permits) int {
 	limits, memory := &c.s.thresholds, c.s.unread.Budget()
-	if c.queue.Writes() > 0 {
+	if c.queue.WritesInFlight() > 0 {
 		return math.MaxInt
 	}
-	if turns.Has(memory) {
-		if bytes := turns.Allowance(limits.longReply); bytes > 0 {
+	if permits.Has(memory) {
+		if bytes := permits.BytesAllowed(limits.longReply); bytes > 0 {
 			return bytes
 		}
 	}
@@ -114,49 +114,49 @@ func (c *Conn) allowance(turns *budget.Turns) int {
 	return limits.longReply
 }
 
-// replyClaim is the claim of a read that waits for memory.
-type replyClaim struct {
+// replyMemoryClaim is the claim of a read that waits for memory.
+type replyMemoryClaim struct {
 	claim *budget.Claim // nil if no read waits
 	bytes int           // the size of the reply alone, without earlier unread replies
 }
 
-// awaitReplyTurn asks for a turn to encode a reply of this many bytes. For a reply from the cache, the size is 0 and no
+// awaitReplyPermit asks for a permit to encode a reply of this many bytes. For a reply from the cache, the size is 0 and no
 // memory is claimed. For any other reply, the claim also includes the replies that the client has not read yet, so that
 // prompt readers overtake slow ones.
-func (c *Conn) awaitReplyTurn(turns *budget.Turns, bytes int) {
+func (c *Conn) awaitReplyPermit(permits *budget.Permits, bytes int) {
 	if bytes == 0 {
-		turns.Await(c.s.unread.Budget(), 0)
+		permits.Await(c.s.unread.Budget(), 0)
 		return
 	}
-	c.replyClaim = replyClaim{turns.Await(c.s.unread.Budget(), bytes+c.unreadBytes()), bytes}
+	c.replyClaim = replyMemoryClaim{permits.Await(c.s.unread.Budget(), bytes+c.unreadBytes()), bytes}
 }
 
 // shrinkReplyClaim lowers the claim of a waiting read once the client has read earlier replies, so that it overtakes
-// clients that have not. The socket does not signal when the client reads, so Sweep calls this too. mu is held.
+// clients that have not. The socket does not signal when the client reads, so SweepTimeouts calls this too. mu is held.
 func (c *Conn) shrinkReplyClaim() {
 	if r := &c.replyClaim; r.claim != nil && !r.claim.Shrink(r.bytes+c.unreadBytes()) {
 		r.claim = nil
 	}
 }
 
-func (c *Conn) unreadBytes() int { return c.out.ReplyBytes() + c.delivery.InSocket() }
+func (c *Conn) unreadBytes() int { return c.out.ReplyBytes() + c.delivery.UndeliveredBytes() }
 
 // tryRead appends the body of the reply, and returns 0. If the body would exceed bytesMax, tryRead instead returns the
 // length that the body needs.
-func (c *Conn) tryRead(q *query, bytesMax int) int {
-	b, needs := c.s.state.Current().Tree.TryRead(q.op, q.body, c.client.Reader(), q.reply.Buffer(), bytesMax, &q.result)
+func (c *Conn) tryRead(q *pendingRead, bytesMax int) int {
+	b, needs := c.s.state.Current().Tree.TryRead(q.op, q.body, c.client.TreeReader(), q.reply.Buffer(), bytesMax, &q.result)
 	q.reply.Set(b)
 	c.cost += q.result.Cost
 	return needs
 }
 
-// readLong completes a read whose reply is known to be long: it takes the reply from the cache, or else encodes it. If
-// the read must first wait for a turn, it returns false and the amount of memory to claim, which is 0 for a cached
+// readLongReply completes a read whose reply is known to be long: it takes the reply from the cache, or else encodes it. If
+// the read must first wait for a permit, it returns false and the amount of memory to claim, which is 0 for a cached
 // reply.
-func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
+func (c *Conn) readLongReply(q *pendingRead, needs, allowed int) (claim int, ready bool) {
 	key := c.cacheKey(q)
 	if key != nil {
-		if shared := c.s.replyCache.Find(key); shared != nil && c.dialect.Accepts(len(shared.Body)) {
+		if shared := c.s.replyCache.Find(key); shared != nil && c.dialect.AcceptsReplySize(len(shared.Body)) {
 			q.shared = shared
 			return 0, allowed > c.s.thresholds.longReply
 		}
@@ -165,29 +165,29 @@ func (c *Conn) readLong(q *query, needs, allowed int) (claim int, ready bool) {
 		needs = c.tryRead(q, allowed)
 	}
 	if needs > 0 {
-		return min(needs, c.client.Reader().BytesMax()), false
+		return min(needs, c.client.TreeReader().BytesMax()), false
 	}
 	if key != nil && q.result.Err == wire.OK {
-		c.s.replyCache.Note(key, q.reply.Body())
+		c.s.replyCache.Store(key, q.reply.Body())
 	}
 	return 0, true
 }
 
 // cacheKey returns the key of a reply in the cache, or nil if clients may get different replies. The first attempt at
 // the read has already checked the client's permission.
-func (c *Conn) cacheKey(q *query) *replycache.Read {
+func (c *Conn) cacheKey(q *pendingRead) *replycache.Read {
 	if !replycache.Shareable(q.op) || string(q.result.Path) == dialect.ConfigPath {
 		return nil
 	}
 	key := &replycache.Read{Op: q.op, Path: string(q.result.Path)}
-	if _, exists := c.s.state.Current().Tree.Read(wire.OpExists, q.body, c.client.Reader(), key.Stat[:0]); exists.Err != wire.OK {
+	if _, exists := c.s.state.Current().Tree.Read(wire.OpExists, q.body, c.client.TreeReader(), key.Stat[:0]); exists.Err != wire.OK {
 		return nil
 	}
 	return key
 }
 
 // finishRead applies the client's limits to a result, sets its watch, and completes the reply.
-func (c *Conn) finishRead(r *pipeline.Request, q *query) (size int, answered bool) {
+func (c *Conn) finishRead(r *pipeline.Request, q *pendingRead) (size int, answered bool) {
 	res := &q.result
 	bodyBytes := len(q.reply.Body())
 	if q.shared != nil {
@@ -195,31 +195,31 @@ func (c *Conn) finishRead(r *pipeline.Request, q *query) (size int, answered boo
 	}
 	if res.Err != wire.OK {
 		if res.TooMuch && c.dialect.RefuseLongRead(q.op, q.body, res.Path) {
-			q.reply.Withdraw()
+			q.reply.Discard()
 			c.closeWhenSent()
 			return 0, false
 		}
 		// Do not return yet, because an 'exists' request sets its watch even if the znode is missing.
-		c.dialect.Fail(q.reply, res.Err)
+		c.dialect.FailReply(q.reply, res.Err)
 	} else if c.dialect.HasReplyLimit() && c.dialect.LimitReadReply(r, q.reply) {
 		return q.reply.End(), true
 	} else if len(res.Path) > 0 {
 		if string(res.Path) == dialect.ConfigPath {
-			c.dialect.ShowMemberListTo(q.op, q.body, q.reply, c.s.state.Current().Tree)
+			c.dialect.RewriteReplyIfConfigRead(q.op, q.body, q.reply, c.s.state.Current().Tree)
 		}
-		c.stats.ReadBytes(res.Path, bodyBytes)
-		c.dialect.NoteReply(q.op, res.Path, wire.ReplyHeaderBytes+bodyBytes)
+		c.stats.CountReadBytes(res.Path, bodyBytes)
+		c.dialect.WarnIfReplyNearLimit(q.op, res.Path, wire.ReplyHeaderBytes+bodyBytes)
 	}
 
 	if res.Watch != tree.WatchNone {
 		if added := c.watcher.Add(res); !added {
-			c.reconnectBelow(usage.Watches, c.s.watchLimit.ResumeBytes())
-			c.dialect.Fail(q.reply, c.dialect.MemoryLimitCode())
+			c.disconnectWhenUsageBelow(usage.Watches, c.s.watchLimit.LowWaterBytes())
+			c.dialect.FailReply(q.reply, c.dialect.MemoryLimitCode())
 			return q.reply.End(), true
 		}
 	}
 	if q.shared != nil {
-		return q.reply.EndWith(q.shared.Body, q.shared.Memory), true
+		return q.reply.EndWithSharedBody(q.shared.Body, q.shared.Memory), true
 	}
 	return q.reply.End(), true
 }

@@ -25,7 +25,7 @@ func (p *pendingReconfig) isWaiting() bool { return p != nil && p.waits }
 
 // postponeReconfig reports whether the result of a write is withheld, because it is a reconfig that will be repeated. mu is held.
 func (c *Conn) postponeReconfig(txn *tree.Transaction, res *tree.Result) bool {
-	if c.reconfig == nil || c.stage >= flushing || c.queue.Writes() != 1 || !c.queue.Awaits(tree.RequestSequence(txn.Request)) {
+	if c.reconfig == nil || c.stage >= flushing || c.queue.WritesInFlight() != 1 || !c.queue.IsHeadWrite(tree.RequestSequence(txn.Request)) {
 		return false // if a later write is in flight, the reconfig must not follow it
 	}
 	// A sidecar may look up a write's result on another server, so each write must have only one.
@@ -53,7 +53,7 @@ func (c *Conn) repeatReconfig() {
 // answerPingEarly lets a ping overtake a waiting reconfig, because the client would hang up otherwise. mu is held.
 func (c *Conn) answerPingEarly(r *pipeline.Request) {
 	z := c.s.state.Applied()
-	reply := c.out.Begin(wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z)})
+	reply := c.out.BeginReply(wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z)})
 	c.countReply(r, z, reply.End(), c.s.host.Now())
 	c.checkOutput()
 }

@@ -44,14 +44,14 @@ func TestPrematureReconfigIsRepeated(t *testing.T) {
 	srv.settle()
 	require.Equal(t, []string{"-2:0"}, client.replies())
 	require.Equal(t, []string{"1:0"}, other.replies())
-	require.False(t, srv.service.exists([]byte("/later")), "the client's next write must not overtake")
+	require.False(t, srv.service.znodeExists([]byte("/later")), "the client's next write must not overtake")
 
-	srv.service.Sweep(time.Second)
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	srv.refuseReconfig(tree.PrematureReconfig())
 	require.Empty(t, srv.submits, "only one attempt is in flight")
 
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	srv.refuseReconfig(wire.AppendInt(nil, int32(wire.ErrNewConfigNoQuorum)))
 	srv.settle()
 	require.Equal(t, []string{"1:-13", "2:0"}, client.replies())

@@ -33,7 +33,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 	}
 	logged := func(words ...string) {
 		t.Helper()
-		srv.service.Sweep(time.Second)
+		srv.service.SweepTimeouts(time.Second)
 		lines := strings.Split(strings.TrimSpace(log.String()), "\n")
 		log.Reset()
 		if len(lines) != 1 {
@@ -57,7 +57,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 	for range 4 {
 		srv.dial()
 	}
-	if srv.service.Open(&peer{srv: srv}, *srv.clients[0].conn.client.From(), "10.0.0.1:6") != nil {
+	if srv.service.Open(&peer{srv: srv}, *srv.clients[0].conn.client.Connection(), "10.0.0.1:6") != nil {
 		t.Error("a fifth client of an address was accepted")
 	}
 	logged("10.0.0.1:6", "max_client_connections", "connection_rejected")
@@ -84,7 +84,7 @@ func TestRefusedWritesAreExplained(t *testing.T) {
 	}
 	explained := func(words ...string) {
 		t.Helper()
-		srv.service.Sweep(time.Second)
+		srv.service.SweepTimeouts(time.Second)
 		for _, word := range words {
 			if !strings.Contains(log.String(), word) {
 				t.Errorf("%q does not contain %q", log.String(), word)

@@ -45,10 +45,10 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 		{"version", byLeader(tree.RefusedWrap), wire.ErrMarshalling, atLimit},
 		{"too long", byLeader(tree.RefusedTooLong), wire.ErrMarshalling, atLimit},
 		{"ClickHouse", func(client *peer) {
-			client.conn.client.Reader().Keeper = true
+			client.conn.client.TreeReader().Keeper = true
 			byLeader(tree.RefusedGrowth)(client)
 		}, wire.OK, atLimit},
-		{"read-only", func(client *peer) { client.conn.client.Introduce(false, state.ReadOnly) }, wire.ErrNotReadOnly, []wire.ErrorCode{wire.ErrNotReadOnly, later, later}},
+		{"read-only", func(client *peer) { client.conn.client.SetConnectInfo(false, state.ReadOnly) }, wire.ErrNotReadOnly, []wire.ErrorCode{wire.ErrNotReadOnly, later, later}},
 		{"throttled", func(client *peer) {
 			client.srv.service.opt.Throttle.RefuseWait = time.Millisecond
 			for len(client.in) > 0 { // until the server has read it
@@ -79,7 +79,7 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 func TestARefusedEmptyMultiHasAnEnd(t *testing.T) {
 	client := newServer(t).connected()
 	client.write(1, wire.OpMulti, wire.AppendMultiEnd(nil))
-	client.conn.client.Introduce(false, state.ReadOnly)
+	client.conn.client.SetConnectInfo(false, state.ReadOnly)
 	client.srv.settle()
 
 	r := wire.NewReader(client.out[wire.FrameHeaderBytes:])
@@ -128,12 +128,12 @@ func TestALockBeyondItsShareRestartsWhenMemoryIsFree(t *testing.T) {
 			t.Errorf("refusal %d: got %q", why, got)
 		}
 	}
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
 	if locker.writeClosed {
 		t.Fatal("it was disconnected while the tree was full")
 	}
 	writer.call(wire.OpSetData, set("/large"))
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
 	if !locker.writeClosed || writer.writeClosed {
 		t.Errorf("disconnected are: the client with the lock %t, the other %t", locker.writeClosed, writer.writeClosed)
 	}
@@ -151,11 +151,11 @@ func TestALockBeyondItsShareRestartsWhenTheDisksLimitRises(t *testing.T) {
 		srv.refuseFirst(tree.RefusedShare)
 		srv.settle()
 		disks.Set(95_000)
-		if srv.service.Sweep(0); locker.writeClosed {
+		if srv.service.SweepTimeouts(0); locker.writeClosed {
 			t.Fatal("it was disconnected while the tree was above the limit")
 		}
 		disks.Set(risen)
-		if srv.service.Sweep(0); !locker.writeClosed {
+		if srv.service.SweepTimeouts(0); !locker.writeClosed {
 			t.Errorf("it stays connected with a limit of %d", risen)
 		}
 	}

@@ -85,7 +85,7 @@ func TestWhoGetsMissedEvents(t *testing.T) {
 			if short := srv.service.Counters.ReplaysShort.Load(); events != test.events || complete != test.complete || short != test.short {
 				t.Errorf("got %d events, complete: %t, %d short histories; want %+v", events, complete, short, test)
 			}
-			if srv.service.Sweep(0); test.short > 0 && test.historyBytes > 0 {
+			if srv.service.SweepTimeouts(0); test.short > 0 && test.historyBytes > 0 {
 				logs(t, &log, "may have missed watch events", "watch_history_bytes", "watch_replays_short")
 			}
 		})
@@ -196,24 +196,24 @@ func TestStalledReplaysCountAsUnreadOutput(t *testing.T) {
 			(&wire.SetWatches{Persistent: wire.NewStrings("/" + strings.Repeat("x", 1000))}).AppendPersistent(nil), seen))
 	}
 	srv.settle()
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
 	before := srv.service.unread.Bytes()
 	other := "/" + strings.Repeat("y", 1000)
 	writer.zxidOf(wire.OpCreate, create(other, 0))
 	for range 1500 {
 		writer.zxidOf(wire.OpSetData, set(other))
 	}
-	srv.service.Sweep(0)
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
+	srv.service.SweepTimeouts(0)
 	if more := srv.service.unread.Bytes() - before; more < 500_000 || more > 900_000 {
 		t.Errorf("the 500 KB that two replays share count as %d bytes", more)
 	}
 	first.allowOutput(1 << 30)
 	second.conn.abort()
 	srv.settle()
-	srv.service.Sweep(0)
-	if got, left := len(first.replies()), srv.service.unread.Bytes(); got != 501 || left != 0 || srv.service.events.ForgetDropped() > 0 {
-		t.Errorf("got %d frames, want 501; %d bytes and %d chunks are still counted", got, left, srv.service.events.ForgetDropped())
+	srv.service.SweepTimeouts(0)
+	if got, left := len(first.replies()), srv.service.unread.Bytes(); got != 501 || left != 0 || srv.service.events.ReleaseEvictedEvents() > 0 {
+		t.Errorf("got %d frames, want 501; %d bytes and %d chunks are still counted", got, left, srv.service.events.ReleaseEvictedEvents())
 	}
 }
 

@@ -13,13 +13,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// complete answers the write with this sequence number, which was applied as record z. The state is locked,
+// completeWrite answers the write with this sequence number, which was applied as record z. The state is locked,
 // and mu is held.
-func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
+func (c *Conn) completeWrite(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	if c.stage == closed {
 		return
 	}
-	if !c.queue.Awaits(sequence) {
+	if !c.queue.IsHeadWrite(sequence) {
 		// The queue does not expect the write that the log has applied, so the client must reconnect and check what has
 		// happened.
 		c.closeWhenSent()
@@ -32,64 +32,64 @@ func (c *Conn) complete(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	r := *c.queue.First()
 	c.queue.Pop()
 	c.s.large.Release(&r.Large)
-	c.s.writes.Leave(1, r.InFlight)
+	c.s.writes.Release(1, r.InFlight)
 	c.window.Complete(int(r.BodyBytes), c.s.batch.time(c.s.host), z)
 	code := res.Err
 	if r.Forbidden != nil { // an access rule in dry-run mode has objected to the write
-		c.client.Resolve(r.Forbidden, code == wire.ErrNodeExists)
+		c.client.FinishForbiddenWrite(r.Forbidden, code == wire.ErrNodeExists)
 	}
 	if code == wire.ErrSessionMoved || code == wire.ErrSessionExpired {
 		c.closeWhenSent()
 		return
 	}
-	c.delivery.NoteReply(r.At)
-	c.out.ExpectWrites(1 + c.queue.Writes())
-	reply := c.out.Begin(wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z), Err: code})
+	c.delivery.NoteWriteReply(r.At)
+	c.out.GrowForWriteReplies(1 + c.queue.WritesInFlight())
+	reply := c.out.BeginReply(wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z), Err: code})
 	if code == wire.OK {
 		reply.Set(res.AppendReply(reply.Buffer(), r.Op))
 		if r.Op == wire.OpReconfig {
-			c.dialect.ShowMemberList(reply)
+			c.dialect.RewriteConfigReply(reply)
 		}
 		c.dialect.LimitWriteReply(&r, reply)
 	} else {
-		c.dialect.CompleteRefusal(&r, reply, code)
+		c.dialect.CompleteErrorReply(&r, reply, code)
 	}
 	took := c.countReply(&r, z, reply.End(), c.s.batch.time(c.s.host))
 	c.s.batch.writes.Add(took)
 	if r.Op == wire.OpCloseSession {
 		c.closeWhenSent() // requests after it are not answered
 	}
-	c.advance()
+	c.answerQueuedRequests()
 }
 
-// answerable reports whether the first request in the queue can be answered now. mu is held.
-func (c *Conn) answerable(r *pipeline.Request) bool {
+// canAnswerNow reports whether the first request in the queue can be answered now. mu is held.
+func (c *Conn) canAnswerNow(r *pipeline.Request) bool {
 	if r.Kind == pipeline.AfterReadIndex {
 		return r.Round <= c.s.syncs.reached.Load()
 	}
 	return r.Kind == pipeline.AfterEarlier
 }
 
-// advance answers requests from the front of the queue until one must wait. Requests that precede a submitted write
+// answerQueuedRequests answers requests from the front of the queue until one must wait. Requests that precede a submitted write
 // must be answered now, before the write is applied. If no write is in flight, advance may stop early, and a sender
 // continues once the client has read the earlier replies. The state is locked, and mu is held.
-func (c *Conn) advance() {
-	c.flow.Defer(false)
+func (c *Conn) answerQueuedRequests() {
+	c.flow.SetDeferred(false)
 	c.resetCost()
 	if c.stage < flushing {
-		c.encodeNext() // the first request may be a write that has waited for a stalled reader
+		c.encodeQueuedWrites() // the first request may be a write that has waited for a stalled reader
 	}
 	for c.queue.Len() > 0 && c.stage < flushing {
 		r := c.queue.First()
-		if !c.answerable(r) {
+		if !c.canAnswerNow(r) {
 			break
 		}
-		if c.queue.Writes() == 0 && (c.outputFull() || c.cost >= stepCostMax) {
-			c.flow.Defer(true)
+		if c.queue.WritesInFlight() == 0 && (c.outputFull() || c.cost >= stepCostMax) {
+			c.flow.SetDeferred(true)
 			break
 		}
-		if answered := c.execute(r, &c.queueTurns); !answered {
-			c.flow.Defer(c.stage < flushing)
+		if answered := c.answerRequest(r, &c.queuePermits); !answered {
+			c.flow.SetDeferred(c.stage < flushing)
 			break // the read stays in the queue, so later writes are not answered either
 		}
 		c.s.large.Release(&r.Large)
@@ -97,25 +97,25 @@ func (c *Conn) advance() {
 			return // the queue was dropped
 		}
 		c.queue.Pop()
-		c.encodeNext()
+		c.encodeQueuedWrites()
 	}
-	if c.queue.NeedsLength() && c.stage < flushing {
-		c.measureAndEncode()
+	if c.queue.NeedsReplyLength() && c.stage < flushing {
+		c.sizeRepliesAndEncodeWrites()
 	}
-	submitted := c.submit()
+	submitted := c.submitWrites()
 	if submitted {
 		c.s.loop.Wake(false)
 	}
-	c.countQueue()
-	c.noteProgress()
+	c.updateQueueMemory()
+	c.resumeIfBacklogShrank()
 }
 
-// execute answers a request after all earlier ones have been answered. It returns false if it has written no reply.
-// That happens if the request must wait for a turn at the budget for long replies, or if the connection is closed
+// answerRequest answers a request after all earlier ones have been answered. It returns false if it has written no reply.
+// That happens if the request must wait for a permit of the budget for long replies, or if the connection is closed
 // instead. The state is locked, and mu is held.
-func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool) {
+func (c *Conn) answerRequest(r *pipeline.Request, permits *budget.Permits) (answered bool) {
 	if f := r.Forbidden; f != nil {
-		exists := c.client.Resolve(f, f.MayExist() && c.s.exists(pipeline.PathOf(r.Op, r.Body)))
+		exists := c.client.FinishForbiddenWrite(f, f.DependsOnExistence() && c.s.znodeExists(pipeline.PathOf(r.Op, r.Body)))
 		if exists {
 			r.Code = wire.ErrNodeExists
 		}
@@ -132,12 +132,12 @@ func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool)
 	}
 	switch {
 	case r.Code == wire.OK && (r.Op.Class() == wire.ClassRead || r.Op == wire.OpLinearizable):
-		return c.read(r, header, turns)
+		return c.read(r, header, permits)
 	case r.Code == wire.OK && r.Op.Class() == wire.ClassWatch:
-		return c.watchRequest(r, header)
+		return c.handleWatchRequest(r, header)
 	}
-	reply := c.out.Begin(header)
-	c.appendBody(r, reply)
+	reply := c.out.BeginReply(header)
+	c.appendReplyBody(r, reply)
 	c.finishReply(r, reply.End())
 	switch {
 	case closesConnection(r.Code) || unknownOp:
@@ -149,17 +149,17 @@ func (c *Conn) execute(r *pipeline.Request, turns *budget.Turns) (answered bool)
 	return true
 }
 
-// appendBody completes the reply to a request that does not read the state.
-func (c *Conn) appendBody(r *pipeline.Request, reply output.Reply) {
+// appendReplyBody completes the reply to a request that does not read the state.
+func (c *Conn) appendReplyBody(r *pipeline.Request, reply output.Reply) {
 	switch {
 	case r.Op == wire.OpSASL && (r.Code == wire.OK || closesConnection(r.Code)):
 		reply.Set(append(reply.Buffer(), r.Body...))
 	case r.Code != wire.OK:
-		c.dialect.CompleteRefusal(r, reply, r.Code)
+		c.dialect.CompleteErrorReply(r, reply, r.Code)
 	case r.Op == wire.OpCopy:
 		reply.Set(append(reply.Buffer(), r.Body...))
 	case r.Op == wire.OpSync:
-		appendSync(r.Body, reply)
+		appendSyncReply(r.Body, reply)
 	case r.Op == wire.OpWhoAmI:
 		reply.Set((&wire.WhoAmIResponse{Clients: c.client.Users()}).Append(reply.Buffer()))
 	case r.Op == wire.OpSetReplyLimit:
@@ -167,8 +167,8 @@ func (c *Conn) appendBody(r *pipeline.Request, reply output.Reply) {
 	}
 }
 
-// appendSync completes the reply to a sync, which echoes the request's path even if that is invalid.
-func appendSync(request []byte, reply output.Reply) {
+// appendSyncReply completes the reply to a sync, which echoes the request's path even if that is invalid.
+func appendSyncReply(request []byte, reply output.Reply) {
 	var p wire.PathRequest
 	body := wire.NewReader(request)
 	p.Decode(&body)
@@ -184,16 +184,16 @@ func appendSync(request []byte, reply output.Reply) {
 func (c *Conn) finishReply(r *pipeline.Request, size int) {
 	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
 	took := c.countReply(r, c.s.state.Current().Zxid, size, c.replyTime(c.s.host))
-	c.stats.ReadTook(took)
+	c.stats.ObserveReadLatency(took)
 	c.checkOutput()
 }
 
 // countReply counts a reply of this many bytes, and returns how long its request took.
 func (c *Conn) countReply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.Duration) time.Duration {
 	if !c.terms.zxidAdvanced {
-		c.terms.zxidAdvanced = r.Op != wire.OpPing && !pipeline.IsLogin(r.Op) && !pipeline.IsRenewal(r.Op)
+		c.terms.zxidAdvanced = r.Op != wire.OpPing && !pipeline.IsLogin(r.Op) && !pipeline.IsSetWatches(r.Op)
 	}
-	return c.stats.Reply(r, z, bytes, now)
+	return c.stats.CountReply(r, z, bytes, now)
 }
 
 // closesConnection reports whether the connection is closed after a reply with this code.
@@ -201,8 +201,8 @@ func closesConnection(code wire.ErrorCode) bool {
 	return code == wire.ErrAuthFailed || code == wire.ErrSessionClosedRequireSASLAuth
 }
 
-// exists reports whether there is a znode at the path. The state is locked.
-func (s *Service) exists(path []byte) bool {
+// znodeExists reports whether there is a znode at the path. The state is locked.
+func (s *Service) znodeExists(path []byte) bool {
 	request := wire.PathWatchRequest{Path: path}
 	_, res := s.state.Current().Tree.Read(wire.OpExists, request.Append(nil), &tree.Reader{Identities: identity.Super}, nil)
 	return res.Err == wire.OK

@@ -22,17 +22,17 @@ const (
 	DefaultStepBytes = 256 << 10
 )
 
-// serve handles complete requests in the buffer, up to the limits of a step.
-func (c *Conn) serve() worker.State {
+// serveBufferedRequests handles complete requests in the buffer, up to the limits of a step.
+func (c *Conn) serveBufferedRequests() worker.State {
 	payload, ok := c.dialect.NextRequest(&c.in)
 	if ok && payload == nil {
-		return c.receive()
+		return c.awaitRestOfFrame()
 	}
 	c.active.Store(true)
-	if c.repeats && needsFiles(payload) && !c.consultFiles(payload) {
+	if c.repeats && needsFiles(payload) && !c.prepareReplyFromFiles(payload) {
 		return c.awaitRecord()
 	}
-	accepts, reads := c.prepare(payload)
+	accepts, reads := c.prepareForRequest(payload)
 	if !accepts {
 		return worker.Parked
 	}
@@ -42,19 +42,19 @@ func (c *Conn) serve() worker.State {
 	c.mu.Lock()
 	c.stateLocked = reads
 	c.resetCost()
-	syncsBefore := c.queue.Syncs()
-	next := c.requests()
-	asksForIndex := c.queue.Syncs() > syncsBefore
+	syncsBefore := c.queue.PendingSyncs()
+	next := c.handleRequests()
+	asksForIndex := c.queue.PendingSyncs() > syncsBefore
 	c.stateLocked = false
-	submitted := c.submit()
-	needsLength := c.queue.NeedsLength()
-	c.countQueue()
+	submitted := c.submitWrites()
+	needsLength := c.queue.NeedsReplyLength()
+	c.updateQueueMemory()
 	c.mu.Unlock()
 	if reads {
 		c.s.state.RUnlock()
 	}
 	if needsLength {
-		submitted = c.submitBehindReads() || submitted
+		submitted = c.submitWritesQueuedAfterReads() || submitted
 	}
 	if submitted {
 		c.s.loop.Wake(true)
@@ -64,14 +64,14 @@ func (c *Conn) serve() worker.State {
 		c.s.loop.Wake(false)
 	}
 	if next == worker.Input {
-		return c.receive()
+		return c.awaitRestOfFrame()
 	}
 	return next
 }
 
-// receive asks for the rest of a frame, or closes the connection if there is no memory for a large request.
-func (c *Conn) receive() worker.State {
-	if size := c.in.Need() - wire.FrameHeaderBytes; c.s.large.IsLarge(size) {
+// awaitRestOfFrame asks for the rest of a frame, or closes the connection if there is no memory for a large request.
+func (c *Conn) awaitRestOfFrame() worker.State {
+	if size := c.in.FrameLength() - wire.FrameHeaderBytes; c.s.large.IsLarge(size) {
 		c.mu.Lock()
 		fits := c.s.large.Reserve(&c.large, size, &c.client)
 		c.mu.Unlock()
@@ -83,21 +83,21 @@ func (c *Conn) receive() worker.State {
 	return c.awaitInput()
 }
 
-// prepare reports whether this server accepts requests now, and whether the step reads the state. If the server accepts
+// prepareForRequest reports whether this server accepts requests now, and whether the step reads the state. If the server accepts
 // no requests, the connection is woken later.
-func (c *Conn) prepare(payload []byte) (accepts, reads bool) {
+func (c *Conn) prepareForRequest(payload []byte) (accepts, reads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.delivery.NoteInput(c.in.At())
-	tokenValid := c.checkLoopToken()
+	c.delivery.OnClientInput(c.in.LastArrival())
+	tokenValid := c.isLoopAlive()
 	if c.stage >= flushing {
 		return true, false // the connection is closing, and its step must run so that it can end
 	}
-	if reason := c.serverMustWait(payload, tokenValid); reason != flowcontrol.None {
+	if reason := c.overloadPauseReason(payload, tokenValid); reason != flowcontrol.None {
 		c.pause(reason)
 		return false, false
 	}
-	return true, c.queue.Len() == 0 && readsState(payload) || c.checksParents(payload)
+	return true, c.queue.Len() == 0 && readsState(payload) || c.needsParentCheck(payload)
 }
 
 // readsState reports whether a request needs the state's read lock. The caller need only check the first request of a
@@ -113,16 +113,16 @@ func readsState(payload []byte) bool {
 	return true
 }
 
-// requests handles the requests in the buffer. mu is held.
-func (c *Conn) requests() worker.State {
-	c.dialect.NoteLibrary()
+// handleRequests handles the requests in the buffer. mu is held.
+func (c *Conn) handleRequests() worker.State {
+	c.dialect.RaiseLimitIfClickHouse()
 	for n := 0; n < stepRequestsMax && c.cost < stepCostMax; n++ {
 		if c.stage >= flushing {
 			return c.endInput()
 		}
-		if reason := c.backlogBlocks(); reason != flowcontrol.None {
-			if c.frame.Begun() && c.outputFull() {
-				c.frame.AwaitClient(c.s.host.Now())
+		if reason := c.backlogPauseReason(); reason != flowcontrol.None {
+			if c.frame.HasClaim() && c.outputFull() {
+				c.frame.MarkWaitingForClient(c.s.host.Now())
 			}
 			return c.pause(reason)
 		}
@@ -133,66 +133,66 @@ func (c *Conn) requests() worker.State {
 		if n > 0 && c.s.writes.OverLimit() && !readsState(payload) {
 			return worker.Again // begin a new step, because prepare must decide whether this write has to wait
 		}
-		if n > 0 && !c.stateLocked && c.checksParents(payload) {
+		if n > 0 && !c.stateLocked && c.needsParentCheck(payload) {
 			return worker.Again // begin a new step, which locks the state
 		}
 		if !ok {
-			c.dialect.RefuseFrame(c.in.Bytes(), true)
-			return c.endRequests()
+			c.dialect.LogInvalidFrame(c.in.Bytes(), true)
+			return c.closeAfterBadRequest()
 		}
 		if len(payload) < wire.RequestHeaderBytes {
-			return c.endRequests()
+			return c.closeAfterBadRequest()
 		}
 		reserved := c.s.large.Reserve(&c.large, len(payload), &c.client)
 		if !reserved {
-			return c.endRequests()
+			return c.closeAfterBadRequest()
 		}
 		if !c.repeats {
-			if reason := c.requestMustWait(payload); reason != flowcontrol.None {
+			if reason := c.requestPauseReason(payload); reason != flowcontrol.None {
 				return c.pause(reason)
 			}
 			if c.stage != leaving {
-				c.stats.Request(payload)
+				c.stats.CountRequest(payload)
 			}
 		}
-		c.repeats = !c.request(payload)
+		c.repeats = !c.handleRequest(payload)
 		if c.repeats && needsFiles(payload) {
 			return worker.Again // begin a new step, which holds no lock yet
 		}
 		if c.repeats {
-			return c.pause(flowcontrol.ReplyTurn)
+			return c.pause(flowcontrol.ReplyPermit)
 		}
-		c.in.Skip(c.in.Need())
+		c.in.Skip(c.in.FrameLength())
 		c.s.large.Release(&c.large)
 	}
 	return worker.Again
 }
 
-// endRequests closes the connection after its pending output, because its next request cannot be handled. mu is held.
-func (c *Conn) endRequests() worker.State {
+// closeAfterBadRequest closes the connection after its pending output, because its next request cannot be handled. mu is held.
+func (c *Conn) closeAfterBadRequest() worker.State {
 	c.closeWhenSent()
 	return c.endInput()
 }
 
-// request handles one request. It returns false for a read that must wait for a turn at the budget for long replies,
+// handleRequest handles one request. It returns false for a read that must wait for a permit of the budget for long replies,
 // and for a request that needs the files. The caller must pass that request again later. mu is held.
-func (c *Conn) request(payload []byte) (handled bool) {
+func (c *Conn) handleRequest(payload []byte) (handled bool) {
 	if c.stage == leaving {
 		return true
 	}
 	op := pipeline.OpOf(payload)
 	body := payload[wire.RequestHeaderBytes:]
-	r := pipeline.Request{Xid: pipeline.XidOf(payload), Op: op, At: c.in.At()}
-	r.Code = c.client.Check(op, body)
+	r := pipeline.Request{Xid: pipeline.XidOf(payload), Op: op, At: c.in.LastArrival()}
+	r.Code = c.client.CheckRequest(op, body)
 	if r.Code == wire.OK && c.s.opt.Throttle.RefuseWait > 0 && c.waitedTooLong(op) {
-		c.client.Refuse(clientlog.WaitedTooLong, clientlog.Details{})
+		c.client.LogRefusal(clientlog.WaitedTooLong, clientlog.Details{})
 		r.Code = wire.ErrThrottledOp
 	}
 	if r.Code != wire.OK {
 		if op == wire.OpMulti {
 			r.Multi, _ = c.checkMulti(body) // the reply to a malformed multi lists no steps
 		}
-		if r.Code == wire.ErrNotReadOnly && c.needsLaterFormat(op) {
+		if r.Code == wire.ErrNotReadOnly && c.needsNewerDataFormat(op) {
 			r.Code = wire.ErrUnimplemented
 		}
 		return c.answerOrEnqueue(&r)
@@ -213,7 +213,7 @@ func (c *Conn) request(payload []byte) (handled bool) {
 		if !c.repeats && needsFiles(payload) {
 			return false
 		}
-		c.connectionRequest(&r, body)
+		c.handleConnectionRequest(&r, body)
 	case wire.ClassUnknown:
 		r.Code = wire.ErrUnimplemented
 		c.answerOrEnqueue(&r)
@@ -225,15 +225,15 @@ func (c *Conn) request(payload []byte) (handled bool) {
 // count. mu is held.
 func (c *Conn) waitedTooLong(op wire.OpCode) bool {
 	slowed, changedAt := c.pace.Slowed()
-	if slowed || admission.NeverRefused(op) || op == wire.OpCopy { // slowdowns promise that no request fails, and a copy may ask to wait
+	if slowed || admission.IsExemptFromThrottle(op) || op == wire.OpCopy { // slowdowns promise that no request fails, and a copy may ask to wait
 		return false
 	}
-	since := max(c.in.At(), time.Duration(c.s.releasedAt.Load()), changedAt)
+	since := max(c.in.LastArrival(), time.Duration(c.s.releasedAt.Load()), changedAt)
 	return c.s.host.Now()-since > c.s.opt.Throttle.RefuseWait
 }
 
-// connectionRequest handles a request that concerns only the connection. mu is held.
-func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
+// handleConnectionRequest handles a request that concerns only the connection. mu is held.
+func (c *Conn) handleConnectionRequest(r *pipeline.Request, body []byte) {
 	answered := true
 	switch r.Op {
 	case wire.OpPing:
@@ -246,7 +246,7 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 		r.Code, answered = c.client.Authenticate(body)
 	case wire.OpSASL:
 		var token []byte
-		token, r.Code, answered = c.client.SASL(body)
+		token, r.Code, answered = c.client.HandleSASL(body)
 		r.Body = (&wire.SASLToken{Token: token}).Append(nil)
 	case wire.OpSetReplyLimit:
 		r.Body = body
@@ -262,10 +262,10 @@ func (c *Conn) connectionRequest(r *pipeline.Request, body []byte) {
 }
 
 // answerOrEnqueue answers r at once if no request is before it, and otherwise queues it. It returns false only for a
-// read that must wait for a turn. mu is held.
+// read that must wait for a permit. mu is held.
 func (c *Conn) answerOrEnqueue(r *pipeline.Request) (handled bool) {
-	if c.answersAtOnce() {
-		answered := c.execute(r, &c.stepTurns)
+	if c.canAnswerImmediately() {
+		answered := c.answerRequest(r, &c.stepPermits)
 		return answered || c.stage >= flushing
 	}
 	r.Body = slices.Clone(r.Body)
@@ -277,8 +277,8 @@ func (c *Conn) answerOrEnqueue(r *pipeline.Request) (handled bool) {
 // enqueue queues r, which owns its body by now. mu is held.
 func (c *Conn) enqueue(r *pipeline.Request) {
 	c.queue.Push(r)
-	c.encodeNext()
-	if c.answerable(c.queue.First()) {
-		c.flow.Defer(true)
+	c.encodeQueuedWrites()
+	if c.canAnswerNow(c.queue.First()) {
+		c.flow.SetDeferred(true)
 	}
 }

@@ -18,12 +18,12 @@ import (
 // batch is what the event loop collects while it applies a batch of records, so that it takes each shared lock only
 // once.
 type batch struct {
-	dirty        []*Conn           // connections with new output
-	writes       latency.Histogram // how long the answered writes took
-	writtenBytes counters.Tally    // bytes that the clients of all servers have written
-	at           time.Duration     // when the first write was answered; 0 before that
+	dirty        []*Conn                 // connections with new output
+	writes       latency.Histogram       // how long the answered writes took
+	writtenBytes counters.NamespaceTally // bytes that the clients of all servers have written
+	at           time.Duration           // when the first write was answered; 0 before that
 
-	// spent is the work that replies and events have cost the event loop since the last call of Spent, in the units of
+	// spent is the work that replies and events have cost the event loop since the last call of TakeReplyCost, in the units of
 	// tree.Result.Cost. The replica adds it to the cost of applying the records, to decide when a step of the event
 	// loop has taken long enough.
 	spent int
@@ -40,8 +40,8 @@ func (b *batch) time(host worker.Host) time.Duration {
 
 // Reply implements replica.Sink.
 func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
-	s.locals.Finished(txn)
-	c := s.findForReply(tree.RequestConnection(req))
+	s.locals.OnWriteFinished(txn)
+	c := s.connByID(tree.RequestConnection(req))
 	if c == nil {
 		return
 	}
@@ -61,29 +61,29 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 		if c.postponeReconfig(txn, res) {
 			return
 		}
-		s.noteResult(c, txn, res)
+		s.auditAndCountResult(c, txn, res)
 		c.cost = 0
-		c.complete(tree.RequestSequence(req), z, res)
+		c.completeWrite(tree.RequestSequence(req), z, res)
 		s.batch.spent += c.cost
 	}
 	s.markDirty(c)
 }
 
-// noteResult audits and counts the result of a client's write. If the write has failed, it may replace the error by one
+// auditAndCountResult audits and counts the result of a client's write. If the write has failed, it may replace the error by one
 // that the client's library can handle. c.mu is held.
-func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
+func (s *Service) auditAndCountResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 	audited := txn.Format3 && c.client.ReportLateRefusal(txn, res)
 	if s.audit != nil && !audited {
-		s.audit.Write(c.client.Actor(), txn, res)
+		s.audit.Write(c.client.AuditActor(), txn, res)
 	}
 	if res.Failed() {
 		if res.FullQuota != "" {
 			s.fullQuotas.Add(res.FullQuota, s.host.Now())
 		}
 		t := s.state.Current().Tree
-		reconnectLater := c.dialect.ExplainFailure(txn, res, t)
+		reconnectLater := c.dialect.LogAndTranslateFailure(txn, res, t)
 		if reconnectLater {
-			c.reconnectWhenTreeHasSpace(t.Bytes())
+			c.disconnectWhenTreeHasSpace(t.Bytes())
 		}
 		return
 	}
@@ -91,12 +91,12 @@ func (s *Service) noteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 		c.treeGrowth.Add(res.Grown)
 	}
 	if res.OverQuota != "" {
-		c.client.Refuse(clientlog.SoftQuotaExceeded, clientlog.Details{Path: res.OverQuota})
+		c.client.LogRefusal(clientlog.SoftQuotaExceeded, clientlog.Details{Path: res.OverQuota})
 	}
 }
 
-// Written implements replica.Sink.
-func (s *Service) Written(txn *tree.Transaction, res *tree.Result) {
+// OnWriteApplied implements replica.Sink.
+func (s *Service) OnWriteApplied(txn *tree.Transaction, res *tree.Result) {
 	if txn.Op == tree.OpMirror { // copying another cluster can change a znode without changing its Stat
 		s.replyCache.Clear()
 	}
@@ -133,7 +133,7 @@ func (s *Service) WatchEvent(w tree.WatcherID, ev *tree.Event) {
 	s.batch.spent += eventCost
 	if c := s.conns.Find(uint64(w)); c != nil {
 		c.mu.Lock()
-		eventsTo{c}.WatchEvent(w, ev)
+		eventWriter{c}.WatchEvent(w, ev)
 		s.markDirty(c)
 		c.mu.Unlock()
 	}
@@ -161,7 +161,7 @@ func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) 
 	if owner == s.opt.Server {
 		c = s.conns.Find(tree.RequestConnection(req))
 	}
-	old := s.conns.Attach(session, c)
+	old := s.conns.AttachSession(session, c)
 	if old != nil && old != c {
 		s.closeOnFlush(old)
 	}
@@ -169,39 +169,39 @@ func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) 
 
 // SessionClosed implements replica.Sink.
 func (s *Service) SessionClosed(res *tree.Result) {
-	c := s.conns.Attach(res.Session.ID, nil)
+	c := s.conns.AttachSession(res.Session.ID, nil)
 	if s.audit != nil && res.Session.Owner == s.opt.Server {
-		s.auditEnd(c, res)
+		s.auditSessionEnd(c, res)
 	}
 	if c != nil {
 		s.closeOnFlush(c)
 	}
 }
 
-// auditEnd records the end of a session, whose connection may be nil.
-func (s *Service) auditEnd(c *Conn, res *tree.Result) {
+// auditSessionEnd records the end of a session, whose connection may be nil.
+func (s *Service) auditSessionEnd(c *Conn, res *tree.Result) {
 	var who audittrail.Actor
 	if c != nil {
 		c.mu.Lock()
-		who = c.client.Actor()
+		who = c.client.AuditActor()
 		c.mu.Unlock()
 	}
 	who.Session = res.Session.ID
-	s.audit.SessionEnd(who, res.Ephemerals)
+	s.audit.LogSessionEnd(who, res.Ephemerals)
 }
 
-// findForReply returns the connection with this id, or nil. A batch usually has several writes of one connection in a
+// connByID returns the connection with this id, or nil. A batch usually has several writes of one connection in a
 // row, and only the first needs to lock the table of connections. Whether or not the table was consulted, the
 // connection may be closed by the time that the caller locks it.
-func (s *Service) findForReply(id uint64) *Conn {
+func (s *Service) connByID(id uint64) *Conn {
 	if n := len(s.batch.dirty); n > 0 && s.batch.dirty[n-1].id == id {
 		return s.batch.dirty[n-1]
 	}
 	return s.conns.Find(id)
 }
 
-// Spent implements replica.Sink.
-func (s *Service) Spent() int {
+// TakeReplyCost implements replica.Sink.
+func (s *Service) TakeReplyCost() int {
 	spent := s.batch.spent
 	s.batch.spent = 0
 	return spent

@@ -16,7 +16,7 @@ const outBytesMax = 64 << 20
 // cannot reorder a connection's output: Conn.out fixes the order, and only one goroutine at a time sends from it.
 type senders struct {
 	replies *sender.Group[*Conn]  // sends the event loop's replies, and answers the requests that were queued behind them
-	turns   *sender.Sender[*Conn] // answers queued reads once package budget has granted them a turn
+	permits *sender.Sender[*Conn] // answers queued reads once package budget has granted them a permit
 	events  *sender.Group[*Conn]  // encodes long series of events, a buffer at a time
 }
 
@@ -24,35 +24,35 @@ func startSenders(host worker.Host, count int) senders {
 	number := func(c *Conn) uint64 { return c.id }
 	return senders{
 		replies: sender.StartGroup(host, count, number, (*Conn).answerDeferred),
-		turns:   sender.Start(host, (*Conn).answerDeferred),
+		permits: sender.Start(host, (*Conn).answerDeferred),
 		events:  sender.StartGroup(host, count, number, (*Conn).send),
 	}
 }
 
 func (s *senders) close() {
 	s.replies.Close()
-	s.turns.Close()
+	s.permits.Close()
 	s.events.Close()
 }
 
-// answerDeferred answers the queued requests that Conn.advance has left for later, and sends the output.
+// answerDeferred answers the queued requests that Conn.answerQueuedRequests has left for later, and sends the output.
 func (c *Conn) answerDeferred() {
 	c.mu.Lock()
 	// If the output is full, sendAll queues the connection again once the client has read its replies.
 	canAnswer := c.flow.Deferred() && !c.outputFull()
 	if !canAnswer {
-		c.queueTurns.Close()
+		c.queuePermits.Close()
 	}
 	c.mu.Unlock()
 	if canAnswer {
 		c.s.state.RLock()
 		c.mu.Lock()
-		c.checkLeaseOfQueue()
-		c.queueTurns.Begin()
+		c.closeIfLeaseEndsDuringStall()
+		c.queuePermits.BeginStep()
 		if c.stage < flushing {
-			c.advance()
+			c.answerQueuedRequests()
 		}
-		c.queueTurns.End()
+		c.queuePermits.EndStep()
 		c.mu.Unlock()
 		c.s.state.RUnlock()
 	}
@@ -66,15 +66,15 @@ func (c *Conn) outputFull() bool { return c.out.ReplyBytes() >= c.s.opt.StepByte
 // checkOutput does nothing unless the pending output is large. It then counts the output's memory, and closes the
 // connection if the output exceeds outBytesMax. mu is held.
 func (c *Conn) checkOutput() {
-	if c.out.IsLarge() {
+	if c.out.NeedsEagerAccounting() {
 		c.checkLargeOutput()
 	}
 }
 
 func (c *Conn) checkLargeOutput() {
-	c.out.Count()
+	c.out.UpdateMemoryUsage()
 	if c.out.Len() > outBytesMax && c.stage != closed {
-		c.client.Refuse(clientlog.EventsUnread, clientlog.Details{Size: int64(c.out.Len()), Limit: outBytesMax})
+		c.client.LogRefusal(clientlog.EventsUnread, clientlog.Details{Size: int64(c.out.Len()), Limit: outBytesMax})
 		c.abortLocked()
 	}
 }
@@ -84,7 +84,7 @@ func (c *Conn) send() {
 	c.mu.Lock()
 	c.scheduled = false
 	if c.sending {
-		c.out.Count()
+		c.out.UpdateMemoryUsage()
 	} else {
 		c.sending = true
 		c.sendAll()
@@ -92,8 +92,8 @@ func (c *Conn) send() {
 	c.mu.Unlock()
 }
 
-// Sent reports the result of Socket.SendRest and continues sending.
-func (c *Conn) Sent(err error) {
+// OnSendDone reports the result of Socket.SendRest and continues sending.
+func (c *Conn) OnSendDone(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -101,7 +101,7 @@ func (c *Conn) Sent(err error) {
 	case err != nil:
 		c.abortLocked()
 	default:
-		c.out.AcceptedRest()
+		c.out.NoteRestSent()
 		c.sendAll()
 	}
 }
@@ -131,7 +131,7 @@ func (c *Conn) sendAll() {
 			return
 		}
 	}
-	c.out.Count()
+	c.out.UpdateMemoryUsage()
 	c.sending = false
 	if c.stage >= flushing && c.out.Len() == 0 {
 		c.closeSendingSide()
@@ -143,12 +143,12 @@ func (c *Conn) sendAll() {
 func (c *Conn) sendNext() (accepted bool) {
 	b := c.out.Next()
 	if len(b) == 0 {
-		return c.out.Accepted(0)
+		return c.out.NoteSent(0)
 	}
 	if c.sidecar != nil {
-		b = c.sidecar.Bind(b)
+		b = c.sidecar.PinToThisServer(b)
 	}
-	c.out.Count()
+	c.out.UpdateMemoryUsage()
 	c.mu.Unlock()
 	n, err := c.socket.Send(b)
 	c.mu.Lock()
@@ -156,7 +156,7 @@ func (c *Conn) sendNext() (accepted bool) {
 	case !c.out.Sending():
 	case err != nil:
 		c.abortLocked()
-	case c.out.Accepted(n):
+	case c.out.NoteSent(n):
 		return true
 	default:
 		c.socket.SendRest(b[n:])
@@ -167,9 +167,9 @@ func (c *Conn) sendNext() (accepted bool) {
 // onRepliesSent continues the requests that have waited for the client to read. mu is held.
 func (c *Conn) onRepliesSent() {
 	c.flow.NoteSent(c.queue.Len() > 0)
-	c.noteProgress()
+	c.resumeIfBacklogShrank()
 	c.shrinkReplyClaim()
-	if c.flow.Deferred() && !c.queueTurns.Waiting() {
+	if c.flow.Deferred() && !c.queuePermits.Waiting() {
 		c.s.senders.replies.Add(c)
 	}
 }

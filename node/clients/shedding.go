@@ -10,14 +10,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/worker"
 )
 
-// refuseAfterShedding is how long new connections are refused after Relieve.
+// refuseAfterShedding is how long new connections are refused after ShedLoad.
 const refuseAfterShedding = time.Second
 
-// Relieve closes up to a tenth of the connections, because the machine has run out of file descriptors or memory, and
+// ShedLoad closes up to a tenth of the connections, because the machine has run out of file descriptors or memory, and
 // the server needs some for itself. It returns how many it closed.
-func (s *Service) Relieve() int {
+func (s *Service) ShedLoad() int {
 	s.refuseUntil.Store(int64(s.host.Now() + refuseAfterShedding))
-	list := s.conns.NewestOfLargestHosts()
+	list := s.conns.NewestOfBusiestHosts()
 	for _, c := range list {
 		c.abort()
 	}
@@ -38,7 +38,7 @@ func (w *shedder) request() {
 }
 
 func (w *shedder) Step() worker.Next {
-	if w.s.serving.Shutdown() == serving.Stopped {
+	if w.s.serving.ShutdownStage() == serving.Stopped {
 		return worker.Next{State: worker.Done}
 	}
 	due := w.due.Swap(false)
@@ -52,7 +52,7 @@ func (w *shedder) Step() worker.Next {
 // shedWatches closes the connections with the most watches until the remaining watches no longer overflow their limit.
 // The sessions of these clients continue.
 func (s *Service) shedWatches() {
-	bytes := s.Memory()[usage.Watches].Bytes
+	bytes := s.MemoryUsage()[usage.Watches].Bytes
 	if !s.watchLimit.Overflows(bytes) {
 		return
 	}
@@ -63,7 +63,7 @@ func (s *Service) shedWatches() {
 		bytes -= w.bytes
 		w.mu.Lock()
 		if w.stage != closed {
-			w.client.Refuse(clientlog.MostWatches, clientlog.Details{Size: w.bytes, Limit: s.opt.WatchesBytesMax})
+			w.client.LogRefusal(clientlog.MostWatches, clientlog.Details{Size: w.bytes, Limit: s.opt.WatchesBytesMax})
 			w.abortLocked()
 		}
 		w.mu.Unlock()
@@ -79,7 +79,7 @@ func (s *Service) shedTLSBuffers() {
 		return
 	}
 	parts := s.memoryWithoutTLS()
-	counted := s.tlsBuffers.Excess(s.opt.RoomBytes, parts)
+	counted := s.tlsBuffers.ExcessBytes(s.opt.TotalMemoryBytes, parts)
 	excess := min(counted, parts[usage.Sessions].Bytes+counted-limit)
 	if excess <= 0 {
 		return
@@ -92,9 +92,9 @@ func (s *Service) shedTLSBuffers() {
 			continue
 		}
 		c.mu.Lock()
-		if c.stage < flushing && c.queue.Len() == 0 && !c.flow.Paused().Rule().Alive {
-			c.client.Refuse(clientlog.TLSBuffersFreed, clientlog.Details{Limit: limit})
-			c.closeResumable()
+		if c.stage < flushing && c.queue.Len() == 0 && !c.flow.PauseReason().Rule().Alive {
+			c.client.LogRefusal(clientlog.TLSBuffersFreed, clientlog.Details{Limit: limit})
+			c.closeLettingSidecarResume()
 		}
 		if c.stage >= flushing {
 			excess -= usage.TLSRecordBytes

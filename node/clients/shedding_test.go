@@ -25,7 +25,7 @@ func TestRelieve(t *testing.T) {
 		many = append(many, open("10.0.0.2"))
 	}
 	few = append(few, open("10.0.0.1"))
-	if n := srv.service.Relieve(); n != 3 {
+	if n := srv.service.ShedLoad(); n != 3 {
 		t.Errorf("%d of 21 connections were closed, want 3", n)
 	}
 	for i, client := range append(few, many...) {

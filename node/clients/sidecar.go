@@ -10,8 +10,8 @@ import (
 // A sidecar can move a client's connection from one server to another; see package sidecar. Conn.sidecar is nil unless
 // a sidecar has offered to do that.
 
-// noteOffer looks for a sidecar's offer in the bytes after a connect request.
-func (c *Conn) noteOffer(rest []byte) {
+// parseSidecarOffer looks for a sidecar's offer in the bytes after a connect request.
+func (c *Conn) parseSidecarOffer(rest []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.sidecar = sidecar.New(rest, sidecar.Parts{
@@ -24,9 +24,9 @@ func (c *Conn) noteOffer(rest []byte) {
 	})
 }
 
-// refuseContinuation refuses a sidecar's connect request if this server cannot resume the connection, and reports
+// refuseSidecarResume refuses a sidecar's connect request if this server cannot resume the connection, and reports
 // whether it did.
-func (c *Conn) refuseContinuation() bool {
+func (c *Conn) refuseSidecarResume() bool {
 	if c.sidecar == nil {
 		return false
 	}
@@ -34,20 +34,20 @@ func (c *Conn) refuseContinuation() bool {
 	defer c.s.state.RUnlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.sidecar.MayAttach(c.attempt.Wanted()) {
+	if c.sidecar.MayTakeOverSession(c.attempt.RequestedSession()) {
 		return false
 	}
 	c.answerConnect(&tree.Session{})
 	return true
 }
 
-// refreshPosition periodically tells the sidecar of an idle connection the zxid from which another server could resume
+// sendResumeZxidIfDue periodically tells the sidecar of an idle connection the zxid from which another server could resume
 // it. Only the event loop calls it. mu is held.
-func (c *Conn) refreshPosition(now time.Duration) {
+func (c *Conn) sendResumeZxidIfDue(now time.Duration) {
 	if c.sidecar == nil || c.stage >= flushing {
 		return
 	}
-	if told := c.sidecar.Refresh(now); told {
+	if told := c.sidecar.SendPositionIfDue(now); told {
 		c.sendSoon()
 	}
 }
@@ -60,9 +60,9 @@ func (c *Conn) sendSoon() {
 	}
 }
 
-// ResultBytes returns the memory of the results of recent writes, which the server keeps to resume connections. The
+// ResultHistoryBytes returns the memory of the results of recent writes, which the server keeps to resume connections. The
 // caller holds no lock.
-func (s *Service) ResultBytes() int64 {
+func (s *Service) ResultHistoryBytes() int64 {
 	s.state.RLock()
 	defer s.state.RUnlock()
 	return s.state.Current().Results.Bytes()

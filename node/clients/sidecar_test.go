@@ -19,13 +19,13 @@ func newServerWithResults(t *testing.T) *server {
 }
 
 // offer sends a balancer's connect request.
-func (p *peer) offer(session wire.ConnectResponse, from resume.Place) {
+func (p *peer) offer(session wire.ConnectResponse, from resume.Checkpoint) {
 	req := wire.ConnectRequest{TimeoutMs: 10_000, SessionID: session.SessionID, Password: session.Password[:], HasReadOnly: true}
 	p.in = wire.EndFrame(from.Append(req.Append(wire.BeginFrame(nil))), 0)
 }
 
 // readPlace reads the answer to offer. The place is empty if the server does not take part.
-func (p *peer) readPlace() (session wire.ConnectResponse, place resume.Place) {
+func (p *peer) readPlace() (session wire.ConnectResponse, place resume.Checkpoint) {
 	n := wire.FrameHeaderBytes + binary.BigEndian.Uint32(p.out)
 	r := wire.NewReader(p.out[wire.FrameHeaderBytes:n])
 	p.out = p.out[n:]
@@ -34,7 +34,7 @@ func (p *peer) readPlace() (session wire.ConnectResponse, place resume.Place) {
 	return session, place
 }
 
-func (srv *server) carry(session wire.ConnectResponse, from resume.Place) (*peer, wire.ConnectResponse, resume.Place) {
+func (srv *server) carry(session wire.ConnectResponse, from resume.Checkpoint) (*peer, wire.ConnectResponse, resume.Checkpoint) {
 	p := srv.dial()
 	p.offer(session, from)
 	srv.settle()
@@ -42,7 +42,7 @@ func (srv *server) carry(session wire.ConnectResponse, from resume.Place) (*peer
 	return p, session, place
 }
 
-func (p *peer) resumeWatches(from resume.Place) []string {
+func (p *peer) resumeWatches(from resume.Checkpoint) []string {
 	p.write(wire.XidSetWatches, wire.OpSetWatches2, renewalOfRoot(from.Position))
 	p.srv.settle()
 	return p.replies()
@@ -50,7 +50,7 @@ func (p *peer) resumeWatches(from resume.Place) []string {
 
 func TestContinuedConnectionGetsEventsAndReceiptsInOrder(t *testing.T) {
 	srv := newServerWithResults(t)
-	old, session, from := srv.carry(wire.ConnectResponse{}, resume.Place{})
+	old, session, from := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 	old.write(1, wire.OpCreate, create("/a", 0))
 	old.write(2, wire.OpCreate, create("/a", 0))
 	old.write(3, wire.OpSetData, set("/a"))
@@ -62,7 +62,7 @@ func TestContinuedConnectionGetsEventsAndReceiptsInOrder(t *testing.T) {
 
 func TestSessionIsNotTakenFromAThirdConnection(t *testing.T) {
 	srv := newServerWithResults(t)
-	_, session, from := srv.carry(wire.ConnectResponse{}, resume.Place{})
+	_, session, from := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 	third := srv.dial()
 	third.connect(session)
 
@@ -75,9 +75,9 @@ func TestSessionIsNotTakenFromAThirdConnection(t *testing.T) {
 // the next server would not see that a third connection has had the session.
 func TestThirdConnectionThatAttachesFirstPreventsTheMove(t *testing.T) {
 	srv := newServerWithResults(t)
-	_, session, from := srv.carry(wire.ConnectResponse{}, resume.Place{})
+	_, session, from := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 	third, next := srv.dial(), srv.dial()
-	third.offer(session, resume.Place{})
+	third.offer(session, resume.Checkpoint{})
 	next.offer(session, from)
 	for third.step() || next.step() { // both attaches are submitted before either is applied
 	}
@@ -94,7 +94,7 @@ func TestThirdConnectionThatAttachesFirstPreventsTheMove(t *testing.T) {
 func TestPlaceBeforeTheSessionIsRefused(t *testing.T) {
 	srv := newServerWithResults(t)
 	srv.connected().causeEvents(3)
-	_, session, from := srv.carry(wire.ConnectResponse{}, resume.Place{})
+	_, session, from := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 	from.Position -= 2
 
 	_, answer, _ := srv.carry(session, from)
@@ -103,15 +103,15 @@ func TestPlaceBeforeTheSessionIsRefused(t *testing.T) {
 
 func TestServerWithoutResultsTakesNoPart(t *testing.T) {
 	srv := newServerWithHistory(t, 1<<20)
-	p, session, place := srv.carry(wire.ConnectResponse{}, resume.Place{})
+	p, session, place := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 	require.NotZero(t, session.SessionID)
 	require.Zero(t, place)
 
-	_, answer, _ := srv.carry(session, resume.Place{Position: session.SessionID, Attached: session.SessionID})
+	_, answer, _ := srv.carry(session, resume.Checkpoint{Position: session.SessionID, Attached: session.SessionID})
 	require.Zero(t, answer.SessionID)
 
 	srv.now += 3 * time.Second
-	srv.service.Sweep(time.Second)
+	srv.service.SweepTimeouts(time.Second)
 	p.conn.closeGracefully()
 	srv.settle()
 	require.Empty(t, p.replies())
@@ -125,14 +125,14 @@ func TestNoticesForTheBalancer(t *testing.T) {
 	}{
 		"a quiet connection": {func(srv *server, _ *peer) {
 			srv.now += 3 * time.Second
-			srv.service.Sweep(time.Second)
+			srv.service.SweepTimeouts(time.Second)
 		}, []string{"-21:0"}, false},
-		"a drain":             {func(srv *server, _ *peer) { srv.service.TurnAway()() }, []string{"-21:0"}, true},
-		"shedding":            {func(srv *server, _ *peer) { srv.service.Shed(100) }, nil, true},
+		"a drain":             {func(srv *server, _ *peer) { srv.service.StopAccepting()() }, []string{"-21:0"}, true},
+		"shedding":            {func(srv *server, _ *peer) { srv.service.ShedConnections(100) }, nil, true},
 		"a deliberate ending": {func(_ *server, p *peer) { p.conn.closeGracefully() }, []string{"-22:0"}, true},
 	} {
 		srv := newServerWithResults(t)
-		p, _, _ := srv.carry(wire.ConnectResponse{}, resume.Place{})
+		p, _, _ := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 		srv.connected().causeEvents(1)
 		test.act(srv, p)
 		srv.settle()
@@ -143,7 +143,7 @@ func TestNoticesForTheBalancer(t *testing.T) {
 
 func TestWriteWithoutAReplyPreventsAMove(t *testing.T) {
 	srv := newServerWithResults(t)
-	p, _, _ := srv.carry(wire.ConnectResponse{}, resume.Place{})
+	p, _, _ := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 	p.sendSpace = 0
 	p.write(1, wire.OpGetData, get("/"))
 	srv.settle()
@@ -152,7 +152,7 @@ func TestWriteWithoutAReplyPreventsAMove(t *testing.T) {
 	p.write(4, wire.OpCreate, create("/b", 0))
 	for p.step() {
 	}
-	srv.service.Shed(100)
+	srv.service.ShedConnections(100)
 	srv.settle()
 	p.allowOutput(1 << 20)
 	srv.settle()
@@ -162,7 +162,7 @@ func TestWriteWithoutAReplyPreventsAMove(t *testing.T) {
 
 func TestSessionsPasswordAloneGetsNoResult(t *testing.T) {
 	srv := newServerWithResults(t)
-	old, session, from := srv.carry(wire.ConnectResponse{}, resume.Place{})
+	old, session, from := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 	old.expect(wire.OpAuth, (&wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("anna:secret")}).Append(nil), wire.OK)
 	old.expect(wire.OpCreate, create("/a", 0), wire.OK)
 
@@ -178,7 +178,7 @@ func TestNoticePrecedesTheStateThatItNames(t *testing.T) {
 	}{
 		"a refused read": {false, func(_ *sharedServer, p *peer) { p.write(1, wire.OpGetData, get("/t/a")) }, []string{"-22:0", "1:-102", "2:0"}},
 		"a trial":        {true, func(_ *sharedServer, p *peer) { p.write(1, wire.OpGetData, get("/t/a")) }, []string{"1:0", "2:0"}},
-		"a limit":        {false, func(_ *sharedServer, p *peer) { p.conn.reconnectBelow(usage.Tree, 1) }, []string{"-22:0", "2:0"}},
+		"a limit":        {false, func(_ *sharedServer, p *peer) { p.conn.disconnectWhenUsageBelow(usage.Tree, 1) }, []string{"-22:0", "2:0"}},
 		"a withheld event": {false, func(srv *sharedServer, p *peer) {
 			p.expect(wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte("/t/a")}).Append(nil), wire.OK)
 			srv.loggedInAs("a", "pw").expect(wire.OpSetData, set("/t/a"), wire.OK)
@@ -188,7 +188,7 @@ func TestNoticePrecedesTheStateThatItNames(t *testing.T) {
 		rule := ruleFor("/t/a", "a")
 		rule.Trial = test.trial
 		srv.setRules(rule)
-		p, _, _ := srv.carry(wire.ConnectResponse{}, resume.Place{})
+		p, _, _ := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 		test.cause(srv, p)
 		p.write(2, wire.OpGetData, get("/t/b"))
 		srv.settle()
@@ -199,10 +199,10 @@ func TestNoticePrecedesTheStateThatItNames(t *testing.T) {
 
 func TestIdleServerSendsHeartbeats(t *testing.T) {
 	srv := newServerWithResults(t)
-	p, _, _ := srv.carry(wire.ConnectResponse{}, resume.Place{})
+	p, _, _ := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 	for range 6 {
 		srv.now += time.Second
-		srv.service.Sweep(time.Second)
+		srv.service.SweepTimeouts(time.Second)
 		srv.settle()
 	}
 	require.Equal(t, []string{"-21:0", "-21:0", "-21:0"}, p.replies())
@@ -232,7 +232,7 @@ func TestAnotherAddressGetsResultsUnlessItHasFewerRights(t *testing.T) {
 		if test.acl != "" {
 			acl.ID = wire.ID{Scheme: "ip", ID: test.acl}
 		}
-		old, session, from := srv.carry(wire.ConnectResponse{}, resume.Place{})
+		old, session, from := srv.carry(wire.ConnectResponse{}, resume.Checkpoint{})
 		old.expect(wire.OpCreate, (&wire.CreateRequest{Path: []byte("/a"), ACL: wire.NewACLs(acl)}).Append(nil), wire.OK)
 		if test.deleted {
 			old.expect(wire.OpDelete, wire.AppendInt(wire.AppendString(nil, "/a"), -1), wire.OK)

@@ -19,18 +19,18 @@ func (s *Service) closeStalledSenders(now time.Duration) {
 	}
 	for _, c := range s.conns.All() {
 		c.mu.Lock()
-		if bytes := c.frame.Blocks(now - stalledAfter); bytes > 0 && c.stage != closed {
-			c.client.Refuse(clientlog.StalledSender, clientlog.Details{Size: int64(bytes)})
+		if bytes := c.frame.StalledBytes(now - stalledAfter); bytes > 0 && c.stage != closed {
+			c.client.LogRefusal(clientlog.StalledSender, clientlog.Details{Size: int64(bytes)})
 			c.abortLocked()
 		}
 		c.mu.Unlock()
 	}
 }
 
-// relieveReplies helps the reads that wait for memory. It lowers the claims of clients that have read their earlier
+// freeReplyMemory helps the reads that wait for memory. It lowers the claims of clients that have read their earlier
 // replies, so that they are served sooner. It closes the connections of clients that hold memory with unread replies,
 // and have stopped reading.
-func (s *Service) relieveReplies(now time.Duration) {
+func (s *Service) freeReplyMemory(now time.Duration) {
 	memory := s.unread.Budget()
 	if !memory.Contended() {
 		return
@@ -39,8 +39,8 @@ func (s *Service) relieveReplies(now time.Duration) {
 		c.mu.Lock()
 		c.shrinkReplyClaim()
 		holdsReplies := c.out.Memory() > 0 && c.out.ReplyBytes() > 0
-		if holdsReplies && memory.Exhausted() && c.out.Stalled(c.delivery.InSocket(), now) >= stalledAfter {
-			c.client.Refuse(clientlog.StalledReader, clientlog.Details{Size: c.out.Memory()})
+		if holdsReplies && memory.Exhausted() && c.out.StalledFor(c.delivery.UndeliveredBytes(), now) >= stalledAfter {
+			c.client.LogRefusal(clientlog.StalledReader, clientlog.Details{Size: c.out.Memory()})
 			c.abortLocked()
 		}
 		c.mu.Unlock()
@@ -59,7 +59,7 @@ func (s *Service) shedOutput() {
 		if !s.unread.Overflows() {
 			return
 		}
-		c.client.Refuse(clientlog.MostUnread, clientlog.Details{Size: c.out.Memory(), Limit: s.opt.UnreadBytesMax})
+		c.client.LogRefusal(clientlog.MostUnread, clientlog.Details{Size: c.out.Memory(), Limit: s.opt.UnreadBytesMax})
 		c.abort()
 	}
 }

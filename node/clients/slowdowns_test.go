@@ -22,7 +22,7 @@ func (srv *server) advanceTime(d time.Duration) {
 }
 
 func slowAll(t *testing.T, srv *server, rate float64, matches func(tree.Client) bool) {
-	require.NoError(t, srv.service.Slow(Slowdown{Name: "all", Rate: rate, Left: time.Hour, Matches: matches}))
+	require.NoError(t, srv.service.AddSlowdown(Slowdown{Name: "all", Rate: rate, Left: time.Hour, Matches: matches}))
 }
 
 func anyone(tree.Client) bool { return true }
@@ -46,11 +46,11 @@ func TestSlowedConnectionsShareTheRate(t *testing.T) {
 	if got[0] < 9 || got[1] < 9 || got[0]+got[1] > 21 || got[2] != 100 {
 		t.Fatalf("replies in two seconds: %v", got)
 	}
-	srv.service.Sweep(time.Second)
-	if active := srv.service.Sweep(time.Second); !slices.Contains(active, a.conn.session.Load()) {
+	srv.service.SweepTimeouts(time.Second)
+	if active := srv.service.SweepTimeouts(time.Second); !slices.Contains(active, a.conn.session.Load()) {
 		t.Error("the session of a client that waits would expire")
 	}
-	srv.service.Release("all")
+	srv.service.RemoveSlowdown("all")
 	if srv.settle(); got[0]+len(a.replies()) != 100 {
 		t.Error("requests wait after the release")
 	}
@@ -69,7 +69,7 @@ func TestASlowedConnectionStillGetsAnswers(t *testing.T) {
 		t.Errorf("%d replies within the session's timeout", got)
 	}
 	srv.now += time.Hour
-	srv.service.endSlowdowns(srv.now)
+	srv.service.expireSlowdowns(srv.now)
 	if srv.advanceTime(time.Second); got+len(client.replies()) != 100 || len(srv.service.Slowdowns()) > 0 {
 		t.Error("the slowdown does not end by itself")
 	}
@@ -102,7 +102,7 @@ func TestASlowedConnectionSetsATimerOnlyForItsTurn(t *testing.T) {
 	if next := client.conn.Step(); next.At <= srv.now {
 		t.Errorf("while it waits for its turn: %+v", next)
 	}
-	srv.service.Hold()
+	srv.service.HoldUntilLeader()
 	srv.now += 2 * time.Second
 	if next := client.conn.Step(); next.At != 0 {
 		t.Errorf("while it waits for a leader: %+v", next)
@@ -177,7 +177,7 @@ func TestSlowedRequestsAreNotRefusedForWaiting(t *testing.T) {
 		client.write(1, wire.OpGetData, get("/"))
 	}
 	srv.advanceTime(2500 * time.Millisecond)
-	srv.service.Release("all")
+	srv.service.RemoveSlowdown("all")
 	srv.settle()
 	if got := client.replies(); !slices.Equal(got, slices.Repeat([]string{"1:0"}, 5)) {
 		t.Errorf("got %q", got)

@@ -8,29 +8,29 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// Sweep closes connections and local sessions that have timed out. It returns the sessions that were active since the
+// SweepTimeouts closes connections and local sessions that have timed out. It returns the sessions that were active since the
 // last call. The argument 'every' is the time between two calls.
-func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
+func (s *Service) SweepTimeouts(every time.Duration) (activeSessions []uint64) {
 	now := s.host.Now()
 	activeSessions = s.sweepConnections(now)
-	activeSessions = append(activeSessions, s.sweepDeparted(now)...)
+	activeSessions = append(activeSessions, s.sessionsOfClosedConns(now)...)
 
 	pauseMax := every + time.Duration(clock.PauseMax)*time.Millisecond
 	for _, session := range s.locals.Expire(now, pauseMax) {
 		s.expireLocally(session)
 	}
 	s.closeStalledSenders(now)
-	s.relieveReplies(now)
-	s.replyCache.Age()
+	s.freeReplyMemory(now)
+	s.replyCache.EvictUnused()
 	s.countDroppedEvents()
 	s.shedTLSBuffers()
 	s.expiries.Summarize(&s.opt.Log, now)
-	s.endSlowdowns(now)
-	s.reconnectRefusedClients()
+	s.expireSlowdowns(now)
+	s.disconnectRefusedClientsToRetry()
 	s.sampler.Rotate(now)
 	s.applyReloadedPolicy()
 	s.warnOfMemory(now) // these warnings explain the refusals that Flush logs, so they come first
-	s.warnOfDisks(now)
+	s.warnOfDiskLimit(now)
 	s.log.Flush()
 	return activeSessions
 }
@@ -40,8 +40,8 @@ func (s *Service) Sweep(every time.Duration) (activeSessions []uint64) {
 // package lease.
 func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) {
 	expectsLeader := s.admitter.ExpectsLeader()
-	holding := s.holding()
-	open := s.serving.State().Open()
+	holding := s.isWaitingForLeader()
+	open := s.serving.State().AcceptsRequests()
 	anyLease := false
 	for _, c := range s.conns.All() {
 		if !expectsLeader {
@@ -75,7 +75,7 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 		// If the server is not serving, the report may reach no leader, so it must not count for the lease. In that
 		// state, the connection stays open only to send its last replies.
 		if open {
-			c.lease.Reported(now)
+			c.lease.NoteReportedToLeader(now)
 		}
 	}
 	if anyLease && !holding {
@@ -84,14 +84,14 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 	return activeSessions
 }
 
-// sweepDeparted returns the global sessions that were active on connections that have ended since the last sweep. Their
+// sessionsOfClosedConns returns the global sessions that were active on connections that have ended since the last sweep. Their
 // timeouts, too, must count from their last requests. While the server waits for a new leader, it keeps these sessions
 // for the first report to that leader.
-func (s *Service) sweepDeparted(now time.Duration) (activeSessions []uint64) {
-	if s.holding() {
+func (s *Service) sessionsOfClosedConns(now time.Duration) (activeSessions []uint64) {
+	if s.isWaitingForLeader() {
 		return nil
 	}
-	for _, id := range s.conns.TakeDeparted() {
+	for _, id := range s.conns.TakeDisconnectedSessions() {
 		if local := s.locals.Touch(id, now); !local {
 			activeSessions = append(activeSessions, id)
 		}
@@ -120,16 +120,16 @@ func (c *Conn) takeActivity(now time.Duration) bool {
 	active := c.active.Swap(false)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stats.Report()
-	c.refreshPosition(now)
+	c.stats.FlushCounters()
+	c.sendResumeZxidIfDue(now)
 	repliesWait := c.out.ReplyBytes() > 0 && c.out.Len() >= c.s.opt.StepBytes
 	// A sidecar holds back a write until the earlier reads are answered, and the client's pings wait behind that write.
 	pingsMayWait := c.sidecar != nil && c.queue.Len() > 0
-	return active || c.flow.Alive(c.stage >= flushing, repliesWait || pingsMayWait) && !c.delivery.HungUp()
+	return active || c.flow.CountsAsAlive(c.stage >= flushing, repliesWait || pingsMayWait) && !c.delivery.HungUp()
 }
 
-// Expired logs an expiry. The event loop calls it without a lock.
-func (s *Service) Expired(expiry *tree.Expiry) { s.expiries.Add(&s.opt.Log, expiry, s.host.Now()) }
+// LogExpiry logs an expiry. The event loop calls it without a lock.
+func (s *Service) LogExpiry(expiry *tree.Expiry) { s.expiries.Add(&s.opt.Log, expiry, s.host.Now()) }
 
 // expireLocally closes and logs a local session that has expired.
 func (s *Service) expireLocally(session localsession.Expired[*Conn]) {
@@ -141,5 +141,5 @@ func (s *Service) expireLocally(session localsession.Expired[*Conn]) {
 		expiry.Client = session.Conn.Client()
 		session.Conn.closeGracefully()
 	}
-	s.Expired(&expiry)
+	s.LogExpiry(&expiry)
 }

@@ -19,7 +19,7 @@ func TestLastRequestOfAConnectionIsReported(t *testing.T) {
 		silent.disconnected = true
 		srv.settle()
 		if holds {
-			srv.service.Hold()
+			srv.service.HoldUntilLeader()
 			srv.sweep() // this report reaches no leader
 			srv.service.SetMode(state.ReadWrite, false)
 		}

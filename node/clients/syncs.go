@@ -38,13 +38,13 @@ func (s *Service) ReadIndexReached(round uint64) {
 	// been submitted.
 	s.syncs.reached.Store(max(round, s.syncs.reached.Load()))
 	s.ReadIndexConfirmed(round)
-	s.reports.Reach(round)
+	s.reports.NoteApplied(round)
 	for _, c := range s.syncs.take() {
 		c.mu.Lock()
 		c.waitsForIndex = false
 		if c.stage < flushing {
-			c.advance()
-			if c.queue.Syncs() > 0 {
+			c.answerQueuedRequests()
+			if c.queue.PendingSyncs() > 0 {
 				s.syncs.add(c)
 			}
 		}

@@ -12,9 +12,9 @@ import (
 func (s *Service) Traffic() (t Traffic, outstanding int) {
 	s.traffic.Lock()
 	defer s.traffic.Unlock()
-	t = s.traffic.Base()
-	s.eachLocked(func(c *Conn) {
-		c.stats.Report()
+	t = s.traffic.OfClosedConns()
+	s.forEachConnLocked(func(c *Conn) {
+		c.stats.FlushCounters()
 		c.stats.AddTo(&t)
 		outstanding += c.queue.Len()
 	})
@@ -26,21 +26,21 @@ func (s *Service) ResetTraffic() {
 	s.traffic.Lock()
 	defer s.traffic.Unlock()
 	s.traffic.Reset()
-	s.eachLocked(func(c *Conn) { s.traffic.Discount(&c.stats) })
+	s.forEachConnLocked(func(c *Conn) { s.traffic.Exclude(&c.stats) })
 }
 
 // ResetConnections resets the counters of all connections.
 func (s *Service) ResetConnections() {
 	s.traffic.Lock()
 	defer s.traffic.Unlock()
-	s.eachLocked(func(c *Conn) { s.traffic.Take(&c.stats) })
+	s.forEachConnLocked(func(c *Conn) { s.traffic.Absorb(&c.stats) })
 }
 
 // UpdateCounters adds the reads since the last sweep to Counters.Reads and Counters.Namespaces.
-func (s *Service) UpdateCounters() { s.eachLocked(func(c *Conn) { c.stats.Report() }) }
+func (s *Service) UpdateCounters() { s.forEachConnLocked(func(c *Conn) { c.stats.FlushCounters() }) }
 
-// eachLocked calls do for each connection, with its lock held.
-func (s *Service) eachLocked(do func(*Conn)) {
+// forEachConnLocked calls do for each connection, with its lock held.
+func (s *Service) forEachConnLocked(do func(*Conn)) {
 	for _, c := range s.conns.All() {
 		c.mu.Lock()
 		do(c)
@@ -64,9 +64,9 @@ func (s *Service) Activity() []Activity { return s.sampler.Activity(s.host.Now()
 // maximum age.
 func (s *Service) LongMessages(within time.Duration) []LongMessage { return s.log.LongMessages(within) }
 
-// RefusingQuotas returns the paths of the hard quotas that have lately refused writes of this server's clients, the
+// RecentlyExceededQuotas returns the paths of the hard quotas that have lately refused writes of this server's clients, the
 // latest first. Only operators may see them.
-func (s *Service) RefusingQuotas() []string {
+func (s *Service) RecentlyExceededQuotas() []string {
 	return s.fullQuotas.Since(s.host.Now() - diagnosis.QuotaWindow)
 }
 

@@ -54,7 +54,7 @@ func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
 	leaker, other := srv.dialFrom("leaker:1"), srv.connected()
 	leaker.connect(wire.ConnectResponse{})
 	leaker.leakWatches("/leak")
-	if used := srv.service.Memory()[usage.Watches].Bytes; used > watchLimit+watchBytesBorrowed {
+	if used := srv.service.MemoryUsage()[usage.Watches].Bytes; used > watchLimit+watchBytesBorrowed {
 		t.Fatalf("the watches take %d bytes", used)
 	}
 	for i := range 200 {
@@ -69,7 +69,7 @@ func TestLeakedWatchesStopOnlyTheirClient(t *testing.T) {
 			t.Errorf("the leaker's %s got %s", op, code)
 		}
 	}
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
 	logs(t, &log, "memory for the watches", `"largest_client":"leaker:1"`)
 	logs(t, &log, "a watch was refused", "leaker:1", "watches_bytes_max")
 
@@ -83,13 +83,13 @@ func TestARefusedWatcherReconnectsWhenMemoryIsFree(t *testing.T) {
 	srv := newWatchedServer(t, new(bytes.Buffer))
 	leaves, bystander, refused := srv.reconnectWithWatches("/a", 300), srv.reconnectWithWatches("/b", 10), srv.connected()
 	refused.leakWatches("/r")
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
 	if refused.writeClosed {
 		t.Fatal("it was disconnected while the watches were full")
 	}
 	leaves.disconnected = true
 	srv.settle()
-	srv.service.Sweep(0)
+	srv.service.SweepTimeouts(0)
 	if !refused.writeClosed || bystander.writeClosed {
 		t.Errorf("disconnected are: the refused client %t, another one %t", refused.writeClosed, bystander.writeClosed)
 	}

@@ -9,15 +9,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// watchRequest answers an operation on watches, or closes the connection instead. A renewal is a setWatches, with which
+// handleWatchRequest answers an operation on watches, or closes the connection instead. A renewal is a setWatches, with which
 // a client restores its watches after a reconnect. The events that a renewal triggers are sent before its reply.
 //
 // A client with many watches sends several setWatches. If the connection breaks between their replies, the client must
 // ask again from the same zxid, so these replies do not advance the client's zxid (rule events-before-zxids). The state
 // is locked, and mu is held.
-func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
-	renews := pipeline.IsRenewal(r.Op)
-	if renews && len(r.Body) > c.s.thresholds.manyWatches && c.watcher.RefusesRenewal(r.Op, r.Body) {
+func (c *Conn) handleWatchRequest(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
+	renews := pipeline.IsSetWatches(r.Op)
+	if renews && len(r.Body) > c.s.thresholds.manyWatches && c.watcher.RefusesSetWatches(r.Op, r.Body) {
 		c.closeWhenSent()
 		return false
 	}
@@ -27,18 +27,18 @@ func (c *Conn) watchRequest(r *pipeline.Request, header wire.ReplyHeader) (answe
 		}
 		// Tell the sidecar the current position, because the reply may carry an older zxid than the state in which the
 		// watches are set.
-		c.sidecar.TellPosition(zxid.Zxid(header.Zxid))
+		c.sidecar.SendResumeZxid(zxid.Zxid(header.Zxid))
 	}
 	var scratch [64]byte
-	body, code := c.watcher.Request(r.Op, r.Body, eventsTo{c}, scratch[:0])
+	body, code := c.watcher.HandleRequest(r.Op, r.Body, eventWriter{c}, scratch[:0])
 	header.Err = code
 	if code == wire.OK && renews {
-		body = c.replay(r, body)
+		body = c.replayMissedEvents(r, body)
 		if !c.terms.zxidAdvanced {
 			header.Zxid = min(header.Zxid, relativeZxid(r.Body))
 		}
 	}
-	reply := c.out.Begin(header)
+	reply := c.out.BeginReply(header)
 	if code == wire.OK {
 		reply.Set(append(reply.Buffer(), body...))
 	}
@@ -54,7 +54,7 @@ func (c *Conn) resumeWatches(r *pipeline.Request, header wire.ReplyHeader) (answ
 		c.closeWhenSent()
 		return false
 	}
-	c.finishReply(r, c.out.Begin(header).End())
+	c.finishReply(r, c.out.BeginReply(header).End())
 	return true
 }
 
@@ -64,13 +64,13 @@ func relativeZxid(body []byte) int64 {
 	return max(r.Long(), 0)
 }
 
-// replay adds the missed events to the output if a renewal asks for them, and appends the rest of the reply's body to dst.
-func (c *Conn) replay(r *pipeline.Request, dst []byte) []byte {
-	req, asks := c.feed.ReplayRequest(r.Op, r.Body, c.terms.timeoutMs)
+// replayMissedEvents adds the missed events to the output if a renewal asks for them, and appends the rest of the reply's body to dst.
+func (c *Conn) replayMissedEvents(r *pipeline.Request, dst []byte) []byte {
+	req, asks := c.feed.ParseReplayRequest(r.Op, r.Body, c.terms.timeoutMs)
 	if !asks {
 		return dst
 	}
-	began, exists := c.s.locals.Beginning(c.client.Session())
+	began, exists := c.s.locals.CreationZxid(c.client.Session())
 	if !exists {
 		began, exists = c.s.state.Current().Tree.SessionBeginning(c.client.Session())
 	}
@@ -80,10 +80,10 @@ func (c *Conn) replay(r *pipeline.Request, dst []byte) []byte {
 	return c.feed.Replay(&req, began, dst)
 }
 
-// eventsTo writes events to the output of a connection whose lock is held.
-type eventsTo struct{ c *Conn }
+// eventWriter writes events to the output of a connection whose lock is held.
+type eventWriter struct{ c *Conn }
 
-func (e eventsTo) WatchEvent(_ tree.WatcherID, ev *tree.Event) {
+func (e eventWriter) WatchEvent(_ tree.WatcherID, ev *tree.Event) {
 	if e.c.mayStillReply() {
 		e.c.feed.Add(ev)
 		e.c.checkOutput()
@@ -95,28 +95,28 @@ func (e eventsTo) WatchEvent(_ tree.WatcherID, ev *tree.Event) {
 // and its next setWatches would not find them (rule events-before-zxids). mu is held.
 func (c *Conn) mayStillReply() bool {
 	if c.stage == flushing {
-		return c.queue.Writes() > 0
+		return c.queue.WritesInFlight() > 0
 	}
 	return c.stage != closed
 }
 
-// dropWatches removes the watches of a connection that has ended. If they are many, it first waits for a turn; see
+// dropWatches removes the watches of a connection that has ended. If they are many, it first waits for a permit; see
 // package budget.
 func (c *Conn) dropWatches() worker.State {
 	c.mu.Lock()
-	peak := int(c.watcher.Peak())
-	if peak > c.s.thresholds.manyWatches && !c.stepTurns.Has(c.s.drops) {
+	peak := int(c.watcher.PeakBytes())
+	if peak > c.s.thresholds.manyWatches && !c.stepPermits.Has(c.s.drops) {
 		defer c.mu.Unlock()
-		c.stepTurns.Await(c.s.drops, peak)
-		return c.pause(flowcontrol.WatchTurn)
+		c.stepPermits.Await(c.s.drops, peak)
+		return c.pause(flowcontrol.WatchPermit)
 	}
 	c.mu.Unlock()
 	c.watcher.DropAll()
 	return worker.Done
 }
 
-// HistoryBytes returns the memory of the recent events. The caller holds no lock.
-func (s *Service) HistoryBytes() int64 {
+// EventHistoryBytes returns the memory of the recent events. The caller holds no lock.
+func (s *Service) EventHistoryBytes() int64 {
 	s.state.RLock()
 	defer s.state.RUnlock()
 	used, _ := s.state.Current().Tree.KeptEventBytes()
@@ -126,14 +126,14 @@ func (s *Service) HistoryBytes() int64 {
 // countDroppedEvents finds the events that the history has dropped, but that are still in memory because they are being
 // replayed to slow clients. It counts them as unread output. The event loop calls it.
 func (s *Service) countDroppedEvents() {
-	s.events.ForgetDropped()
+	s.events.ReleaseEvictedEvents()
 	for _, c := range s.conns.All() {
 		if !c.out.HasSources() {
 			continue
 		}
 		s.state.RLock()
 		c.mu.Lock()
-		c.feed.CountDropped()
+		c.feed.ChargeEvictedEvents()
 		c.mu.Unlock()
 		s.state.RUnlock()
 	}

@@ -48,8 +48,8 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 	case wire.OpMulti:
 		r.Multi, r.Code = c.checkMulti(body)
 	default:
-		r.Code = tree.CheckForm(r.Op, body, c.client.Reader().Identities, c.s.opt.Settings)
-		if c.needsLaterFormat(r.Op) {
+		r.Code = tree.CheckForm(r.Op, body, c.client.TreeReader().Identities, c.s.opt.Settings)
+		if c.needsNewerDataFormat(r.Op) {
 			r.Code = wire.ErrUnimplemented
 		}
 	}
@@ -64,13 +64,13 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 		c.answerOrEnqueue(r)
 		return
 	}
-	c.dialect.NoteWrite(r.Op, body)
+	c.dialect.WarnIfWriteNearLimit(r.Op, body)
 	body = tree.EraseAuthIDs(r.Op, body)
 	r.Kind = pipeline.AfterCommit
 	r.InFlight = len(body)
 	r.Large, c.large = c.large, 0
-	if c.queue.AllSubmitted() && c.maySubmit() {
-		c.encode(r, body) // the usual case: no copy of the body
+	if c.queue.AllSubmitted() && c.maySubmitNextWrite() {
+		c.encodeWrite(r, body) // the usual case: no copy of the body
 		c.queue.PushSubmitted(r)
 		return
 	}
@@ -78,42 +78,42 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 	c.enqueue(r)
 }
 
-// checksParents reports whether the access rules must know which parents of a write's znodes exist. mu is held.
-func (c *Conn) checksParents(payload []byte) bool {
+// needsParentCheck reports whether the access rules must know which parents of a write's znodes exist. mu is held.
+func (c *Conn) needsParentCheck(payload []byte) bool {
 	return c.client.Rules() != nil && len(payload) >= wire.RequestHeaderBytes &&
 		tree.CreatesParents(pipeline.OpOf(payload), payload[wire.RequestHeaderBytes:])
 }
 
 // parentExists looks for a znode on behalf of the access rules. The state is locked, unless the first rules were loaded
-// after checksParents; all parents then count as missing. mu is held.
-func (c *Conn) parentExists(path []byte) bool { return c.stateLocked && c.s.exists(path) }
+// after needsParentCheck; all parents then count as missing. mu is held.
+func (c *Conn) parentExists(path []byte) bool { return c.stateLocked && c.s.znodeExists(path) }
 
-// encodeNext encodes the queued writes that may be submitted now. mu is held.
-func (c *Conn) encodeNext() {
-	for r := c.queue.NextWrite(); r != nil && c.maySubmit(); r = c.queue.NextWrite() {
-		c.encode(r, r.Body)
+// encodeQueuedWrites encodes the queued writes that may be submitted now. mu is held.
+func (c *Conn) encodeQueuedWrites() {
+	for r := c.queue.NextWrite(); r != nil && c.maySubmitNextWrite(); r = c.queue.NextWrite() {
+		c.encodeWrite(r, r.Body)
 		c.queue.DropBody(r)
 	}
 }
 
-// encode assigns a number to a write, and adds its transaction to c.pending, which submit passes to the event loop. mu
+// encodeWrite assigns a number to a write, and adds its transaction to c.pending, which submit passes to the event loop. mu
 // is held.
-func (c *Conn) encode(r *pipeline.Request, body []byte) {
+func (c *Conn) encodeWrite(r *pipeline.Request, body []byte) {
 	if c.terms.local && c.s.opt.LocalSessions.Upgrade && tree.CreatesEphemeral(r.Op, body) {
-		c.upgrade()
+		c.upgradeLocalSession()
 	}
 	r.Submitted = true
 	r.Sequence = tree.RequestSequence(c.queue.NextSequence())
 	r.BodyBytes = int32(len(body))
 	timed := c.window.Add(len(body))
 	if timed {
-		c.window.Time(c.s.host.Now(), c.s.state.Applied())
+		c.window.StartTiming(c.s.host.Now(), c.s.state.Applied())
 	}
 	op, _ := tree.OpFor(r.Op)
 	txn := tree.Transaction{Op: op, Origin: c.s.opt.Server, Request: tree.RequestNumber(c.id, r.Sequence), Body: body}
-	c.client.Sign(&txn)
+	c.client.SetSessionAndIdentities(&txn)
 	if r.Multi.Format3 || r.Op.IsKeeperWrite() {
-		txn = c.inFormat3(txn)
+		txn = c.withFormat3Fields(txn)
 	}
 	if c.terms.local {
 		txn.Settings |= tree.SettingLocalSession
@@ -121,7 +121,7 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 			c.s.locals.AddWritesInFlight(txn.Session, 1)
 		}
 	}
-	if c.queue.Writes() == 0 && r.InFlight <= input.ShortBytes {
+	if c.queue.WritesInFlight() == 0 && r.InFlight <= input.ShortBytes {
 		// A short write that is its connection's only write in flight is never held back. If such writes counted toward
 		// the bytes in flight, many of them together could keep long writes waiting forever.
 		r.InFlight = 0
@@ -134,26 +134,26 @@ func (c *Conn) encode(r *pipeline.Request, body []byte) {
 	c.pending.bytes += r.InFlight
 }
 
-// inFormat3 completes a transaction that has operations of ClickHouse Keeper, which need data format 3. It takes txn by
+// withFormat3Fields completes a transaction that has operations of ClickHouse Keeper, which need data format 3. It takes txn by
 // value, because a pointer would make every transaction escape to the heap.
-func (c *Conn) inFormat3(txn tree.Transaction) tree.Transaction {
+func (c *Conn) withFormat3Fields(txn tree.Transaction) tree.Transaction {
 	txn.Format3 = true
 	txn.Restrict(c.client.Guard())
 	return txn
 }
 
-// upgrade turns the local session into a global one. It adds the transaction that does so ahead of the write that needs
+// upgradeLocalSession turns the local session into a global one. It adds the transaction that does so ahead of the write that needs
 // a global session. Later requests of the client belong to the global session. mu is held.
-func (c *Conn) upgrade() {
+func (c *Conn) upgradeLocalSession() {
 	id := c.client.Session()
-	c.s.locals.Upgrade(id)
+	c.s.locals.MarkUpgrading(id)
 	c.lease.Begin(c.s.host.Now(), c.terms.timeoutMs)
 	txn := tree.Transaction{
 		Op:         tree.OpCreateSession,
 		Origin:     c.s.opt.Server,
 		Request:    tree.RequestNumber(c.id, 0),
 		Session:    id,
-		Identities: c.client.Reader().Identities,
+		Identities: c.client.TreeReader().Identities,
 		Body:       tree.AppendSessionBody(nil, c.terms.timeoutMs, c.terms.password, c.id),
 	}
 	c.pending.add(&txn)
@@ -166,7 +166,7 @@ type submission struct {
 	framed   []byte // transactions
 	writes   int
 	bytes    int
-	counted  int    // the part of the bytes that serverMustWait has already counted as in flight
+	counted  int    // the part of the bytes that overloadPauseReason has already counted as in flight
 	upgraded uint64 // the local session that these transactions make global; 0 for none
 }
 
@@ -177,18 +177,18 @@ func (s *submission) add(txn *tree.Transaction) {
 	s.framed = tree.AppendFramed(s.framed, txn)
 }
 
-// submit passes the new transactions to the event loop. If it returns true, the caller must wake the loop. mu
+// submitWrites passes the new transactions to the event loop. If it returns true, the caller must wake the loop. mu
 // is held.
-func (c *Conn) submit() bool {
+func (c *Conn) submitWrites() bool {
 	p := &c.pending
 	if p.writes == 0 {
 		if p.counted > 0 {
-			c.s.writes.Leave(0, p.counted)
+			c.s.writes.Release(0, p.counted)
 			p.counted = 0
 		}
 		return false
 	}
-	c.s.writes.Enter(p.writes, p.bytes-p.counted)
+	c.s.writes.Acquire(p.writes, p.bytes-p.counted)
 	c.s.loop.Submit(p.framed)
 	if p.upgraded != 0 {
 		c.s.locals.Remove(p.upgraded) // later requests for the session are ordered after its upgrade
@@ -198,15 +198,15 @@ func (c *Conn) submit() bool {
 	return true
 }
 
-func (c *Conn) needsLaterFormat(op wire.OpCode) bool {
-	return op.IsKeeperWrite() && !c.s.state.Format3()
+func (c *Conn) needsNewerDataFormat(op wire.OpCode) bool {
+	return op.IsKeeperWrite() && !c.s.state.UsesFormat3()
 }
 
 // checkMulti validates the form of a multi. Until data format 3 is on, it refuses the steps that need this format, as
 // earlier releases do. The client's own server must check this, because the leader may run an earlier release.
 func (c *Conn) checkMulti(body []byte) (tree.MultiShape, wire.ErrorCode) {
 	shape, code := tree.CheckMulti(body)
-	if shape.Format3 && !c.s.state.Format3() {
+	if shape.Format3 && !c.s.state.UsesFormat3() {
 		return tree.MultiShape{}, wire.ErrMarshalling
 	}
 	return shape, code
@@ -224,7 +224,7 @@ func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 	if c.s.opt.Reconfig {
 		return wire.OK
 	}
-	if !c.client.IsCommand() {
+	if !c.client.IsAdminCLI() {
 		return wire.ErrReconfigDisabled
 	}
 	if err := c.client.Require(auth.Manage); err != nil {
@@ -238,9 +238,9 @@ func (c *Conn) checkMirror(body []byte) wire.ErrorCode {
 	if err := c.client.Require(auth.Manage); err != nil {
 		return wire.ErrNoAuth
 	}
-	c.dialect.AllowCopies()
-	return tree.CheckForm(wire.OpMirror, body, c.client.Reader().Identities, c.s.opt.Settings)
+	c.dialect.RaiseLimitForMirroring()
+	return tree.CheckForm(wire.OpMirror, body, c.client.TreeReader().Identities, c.s.opt.Settings)
 }
 
-// countQueue must be called when the queue has changed. mu is held.
-func (c *Conn) countQueue() { c.queued.Set(c.s.queues, c.queue.Memory()) }
+// updateQueueMemory must be called when the queue has changed. mu is held.
+func (c *Conn) updateQueueMemory() { c.queued.Set(c.s.queues, c.queue.Memory()) }

@@ -24,7 +24,7 @@ type Change struct {
 func (c *Change) Apply(s *replica.State, r record.Record) {
 	var txn tree.Transaction
 	isTransaction := r.Kind == record.Transaction && tree.DecodeTransaction(r.Body(), &txn) == nil
-	mayChange := isTransaction && writesLastingZnode(s.Tree, &txn)
+	mayChange := isTransaction && writesPersistentZnode(s.Tree, &txn)
 	before := s.Tree.Digest()
 	s.Apply(r, nil)
 	switch {
@@ -35,24 +35,24 @@ func (c *Change) Apply(s *replica.State, r record.Record) {
 	}
 }
 
-// BelongsToServers reports whether the servers maintain a znode by themselves: the members, the list of
+// IsSystemZnode reports whether the servers maintain a znode by themselves: the members, the list of
 // epochs, and the usage of a quota.
-func BelongsToServers(path []byte) bool {
+func IsSystemZnode(path []byte) bool {
 	if rest, found := bytes.CutPrefix(path, []byte("/zookeeper/config")); found {
 		return len(rest) == 0 || rest[0] == '/'
 	}
 	return bytes.HasPrefix(path, []byte("/zookeeper/quota/")) && bytes.HasSuffix(path, []byte("/zookeeper_stats"))
 }
 
-// writesLastingZnode reports whether a client's transaction, which is not applied yet, asks to write a znode that is not ephemeral.
-func writesLastingZnode(t *tree.Tree, txn *tree.Transaction) bool {
+// writesPersistentZnode reports whether a client's transaction, which is not applied yet, asks to write a znode that is not ephemeral.
+func writesPersistentZnode(t *tree.Tree, txn *tree.Transaction) bool {
 	switch txn.Op {
 	case tree.OpCreateSession, tree.OpAttachSession, tree.OpCloseSession, tree.OpReap, tree.OpReconfig, tree.OpSetFormat, tree.OpMirror:
 		return false
 	default: // a client's operation on znodes
 	}
 	for step := range txn.Steps {
-		if isCheck(step.Op) || BelongsToServers(step.Path) {
+		if isCheck(step.Op) || IsSystemZnode(step.Path) {
 			continue
 		}
 		if !writesEphemeral(t, step) {

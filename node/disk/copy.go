@@ -36,20 +36,20 @@ func (d *Disk) SnapshotsUpTo(z zxid.Zxid) (entries []wire.SnapshotEntry, err err
 		entries = append(entries[:listedMax-1], entries[len(entries)-1])
 	}
 	for i := range entries {
-		entries[i].TimeMs = d.timeFrom(zxid.Zxid(entries[i].Zxid), base)
+		entries[i].TimeMs = d.timestampAtOrAfter(zxid.Zxid(entries[i].Zxid), base)
 	}
 	return entries, err
 }
 
-// timeFrom returns the time of the transaction z or, if the log lacks it, of one soon after it. It returns 0 if it finds none.
-func (d *Disk) timeFrom(z, base zxid.Zxid) int64 {
+// timestampAtOrAfter returns the time of the transaction z or, if the log lacks it, of one soon after it. It returns 0 if it finds none.
+func (d *Disk) timestampAtOrAfter(z, base zxid.Zxid) int64 {
 	if z > base && z.Counter() > 0 {
 		z--
 	}
 	raw, _ := d.ReadLog(z, 4<<10) // whoever reads the records learns of a failure
 	records, _ := record.DecodeAll(raw, nil)
 	for _, r := range records {
-		if ms := orderedMs(r); ms != 0 {
+		if ms := timestampMs(r); ms != 0 {
 			return ms
 		}
 	}

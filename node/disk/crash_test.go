@@ -56,7 +56,7 @@ func (model *diskModel) next() record.Record {
 func (model *diskModel) execute(op zab.PersistOp, done func()) error {
 	model.seq++
 	op.Seq = model.seq
-	_, err := model.disk.Execute([]zab.PersistOp{op}, func(*zab.PersistOp) { done() })
+	_, err := model.disk.Persist([]zab.PersistOp{op}, func(*zab.PersistOp) { done() })
 	return err
 }
 
@@ -85,7 +85,7 @@ func (model *diskModel) apply() {
 }
 
 func (model *diskModel) snapshot() error {
-	_, err := model.disk.Save(model.state, func() bool { return false })
+	_, err := model.disk.WriteSnapshot(model.state, func() bool { return false })
 	return err
 }
 
@@ -114,7 +114,7 @@ func (model *diskModel) receive(n int) (*replica.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := model.disk.Receive(z, raw.Size)
+	r, err := model.disk.ReceiveSnapshot(z, raw.Size)
 	if err != nil {
 		return nil, err
 	}
@@ -126,11 +126,11 @@ func (model *diskModel) receive(n int) (*replica.State, error) {
 		return nil, err
 	}
 	model.records = donor.records // from here on, a restart may find the snapshot
-	state, _, err := model.disk.ReadReceived(r)
+	state, _, err := model.disk.ReadReceivedSnapshot(r)
 	if err != nil {
 		return nil, errors.Join(err, r.Abort())
 	}
-	return state, model.disk.KeepReceived(r)
+	return state, model.disk.StoreReceivedSnapshot(r)
 }
 
 // install receives such a snapshot, and lets it replace the log.
@@ -140,7 +140,7 @@ func (model *diskModel) install(n int) error {
 		return err
 	}
 	z := a.Zxid
-	model.disk.Offer(9, a)
+	model.disk.StageReceivedSnapshot(9, a)
 	return model.execute(zab.PersistOp{Kind: zab.PersistInstall, Zxid: z, Link: 9}, func() { model.reportedDurable, model.state = z, a })
 }
 
@@ -161,10 +161,10 @@ func (model *diskModel) script() error {
 		func() error { return model.write(20) },
 		func() error { model.apply(); return model.snapshot() },
 		model.trim,
-		func() error { return model.disk.Headroom() },
+		func() error { return model.disk.PreallocateNextSegment() },
 		func() error { return model.install(15) },
 		func() error { return model.write(5) },
-		func() error { model.apply(); return model.disk.Idle(model.state.Zxid) },
+		func() error { model.apply(); return model.disk.SealLog(model.state.Zxid) },
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -179,8 +179,8 @@ func (model *diskModel) persistPromise(e zxid.Epoch) error {
 }
 
 func (model *diskModel) trim() error {
-	model.disk.AskTrim()
-	_, _, err := model.disk.TrimIfAsked()
+	model.disk.RequestPurge()
+	_, _, err := model.disk.PurgeIfRequested()
 	return err
 }
 
@@ -254,7 +254,7 @@ func (model *diskModel) runUntilPowerCut(mem *vfs.Memory, n int) error {
 func cutAfter(mem *vfs.Memory, n int) vfs.FS {
 	changes := 0
 	return vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
-		if op.Changes() {
+		if op.ModifiesDisk() {
 			changes++
 		}
 		if n > 0 && changes >= n {

@@ -11,9 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Beginning is the initial content of a new data directory whose server takes over the data of another program, such as
+// InitialContent is the initial content of a new data directory whose server takes over the data of another program, such as
 // ZooKeeper.
-type Beginning struct {
+type InitialContent struct {
 	State    *replica.State // its last record must contain the configuration
 	Accepted zxid.Epoch     // the epoch that was promised while the other program ran
 	// Ready is called once the state is on disk. Create completes the data directory only if Ready succeeds.
@@ -21,7 +21,7 @@ type Beginning struct {
 }
 
 // Create creates a data directory, which Open can open. If a crash interrupts Create, it may be called again.
-func Create(o Options, b *Beginning) error {
+func Create(o Options, b *InitialContent) error {
 	cfg, err := zab.DecodeConfiguration(b.State.Config)
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
@@ -39,13 +39,13 @@ func Create(o Options, b *Beginning) error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(l.Rebase(b.State.Zxid, b.State.Chain), l.Close()); err != nil {
+		if err := errors.Join(l.ResetTo(b.State.Zxid, b.State.Chain), l.Close()); err != nil {
 			return err
 		}
 		return b.Ready()
 	}
 	return datadir.Create(o.FS, o.Dir, datadir.Options{ServerID: o.Server, Incarnation: o.Incarnation, Program: o.Program},
-		&datadir.Beginning{
+		&datadir.InitialContent{
 			Cluster: cfg.Cluster,
 			Fill:    fill,
 			Meta:    datadir.Meta{Accepted: max(b.Accepted, b.State.Zxid.Epoch()), PromisedTo: o.Server, Config: b.State.ConfigZxid},

@@ -4,19 +4,19 @@
 //
 // Read and Salvage let commands read a directory the way a starting server does.
 //
-// One goroutine, the writer, calls Execute, Idle, TrimIfAsked and BeginRemoval. Another one writes snapshots. Any goroutine may
-// call Offer, Arrived, Take, AskTrim, Damage and MeasureRoom, and run a Scrub.
+// One goroutine, the writer, calls Persist, SealLog, PurgeIfRequested and BeginPurgeOfOldest. Another one writes snapshots. Any
+// goroutine may call StageReceivedSnapshot, StagedSnapshot, Take, RequestPurge, Damage and MeasureFreeSpace, and run a Scrub.
 //
 // Only these functions remove, cut or replace a log or a snapshot, and each says why nothing is lost (rule destroy-nothing-unread):
 //
-//	disk      clearAway, repairLog, emptyLog, removeDamaged, removeSurplus, removeUninstalled, removal.Finish
-//	wal       Repair, adoptSpares, DropDamaged, TruncateAfter, Rebase, TrimThrough, Relink, DropSpare, and their steps install and retire
+//	disk      removeSkippedFiles, repairLog, emptyLog, removeDamaged, purgeOldSnapshots, removeUninstalledSnapshots, oldestPurge.Finish
+//	wal       Repair, adoptSpareSegments, DropDamaged, TruncateAfter, Rebase, TrimThrough, Relink, RemoveOneUnusedFile, and their steps install and retire
 //	snapshot  Retain, RemoveTemporary, install, and a Writer or Receiver that gives up its temporary file
 //	datadir   removeLeftovers, Discard
 //
 // These reasons hold only if all files belong to the same history, and not to two copies of the directory that have run
-// separately. So a starting server first calls checkHistory, and a running server first calls checkPlace.
+// separately. So a starting server first calls checkSnapshotMatchesLog, and a running server first calls checkLogNotReplaced.
 //
-// After an error from Execute the process must end: the server may acknowledge only the operations that Execute has
-// reported as durable, and a failed sync is never repeated (rule failed-sync-is-final).
+// After an error from Persist the process must end: the server may acknowledge only the operations that Persist has
+// reported as durable, and a failed fsync is never repeated (rule failed-sync-is-final).
 package disk

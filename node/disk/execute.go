@@ -17,11 +17,11 @@ import (
 
 // shared holds the fields that both the writer and other goroutines use.
 type shared struct {
-	records atomic.Int64 // the fields of Logged
+	records atomic.Int64 // the fields of LogCounts
 	bytes   atomic.Int64
 	synced  atomic.Uint64 // the last durable record of the log
 
-	// retention is a lock that keeps a received snapshot from getting its final name while removeSurplus counts the
+	// retention is a lock that keeps a received snapshot from getting its final name while purgeOldSnapshots counts the
 	// snapshots. It is locked before mu.
 	retention sync.Mutex
 
@@ -30,18 +30,18 @@ type shared struct {
 	newest        zxid.Zxid                     // the newest snapshot on disk
 	uninstalled   []zxid.Zxid                   // received snapshots that are newer than d.newest, and not installed yet
 	verified      map[string]bool               // snapshots that this process has written or read completely
-	trimRequested bool                          // AskTrim was called since the last TrimIfAsked
+	trimRequested bool                          // RequestPurge was called since the last PurgeIfRequested
 
 	damaged   map[zxid.Zxid]error // snapshots that could not be read
 	dirDamage error               // damage to the identity, the promised epoch, the lock file or a subdirectory
 }
 
-// Execute performs ops in order and returns how many are done. Consecutive appends and marks (PersistMark) share one
-// sync. Every other operation that changes the end of the log gets a sync of its own. After each sync, Execute calls
+// Persist performs ops in order and returns how many are done. Consecutive appends and marks (PersistMark) share one
+// fsync. Every other operation that changes the end of the log gets an fsync of its own. After each fsync, Persist calls
 // the function 'report' with the last operation that has become durable.
 //
-// If Lacks reports true for the error, nothing was lost, and the caller may execute the remaining operations later.
-func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (done int, err error) {
+// If IsRetryable reports true for the error, nothing was lost, and the caller may execute the remaining operations later.
+func (d *Disk) Persist(ops []zab.PersistOp, report func(op *zab.PersistOp)) (done int, err error) {
 	if err := d.ensureLogFile(); err != nil {
 		return 0, err
 	}
@@ -55,31 +55,31 @@ func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 				continue
 			}
 		case zab.PersistMark:
-			if err = d.mark(op); err == nil && i+1 < len(ops) {
+			if err = d.markConfigCommitted(op); err == nil && i+1 < len(ops) {
 				continue
 			}
 		case zab.PersistPromise:
 			if err = d.log.Sync(); err == nil {
-				err = d.dir.Promise(op.Epoch, op.To)
+				err = d.dir.SetAcceptedEpoch(op.Epoch, op.To)
 			}
 		case zab.PersistTruncate:
-			d.lookForMoreDamage() // this operation can remove the known damage
+			d.rescanForDamage() // this operation can remove the known damage
 			if err = d.log.Sync(); err == nil {
 				err = d.log.TruncateAfter(op.Zxid)
 			}
 		case zab.PersistInstall:
-			d.lookForMoreDamage() // this operation can remove the known damage
+			d.rescanForDamage() // this operation can remove the known damage
 			if err = d.log.Sync(); err == nil {
-				err = d.install(op)
+				err = d.installSnapshot(op)
 			}
 		case zab.PersistBarrier:
 		}
 		if err == nil {
 			err = d.log.Sync()
 		}
-		// If earlier operations that share this sync have succeeded, make them durable and report them before the error
+		// If earlier operations that share this fsync have succeeded, make them durable and report them before the error
 		// is returned.
-		if Lacks(err) && begin > done {
+		if IsRetryable(err) && begin > done {
 			if e := d.log.Sync(); e != nil {
 				return done, e
 			}
@@ -89,7 +89,7 @@ func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 		} else {
 			done = i + 1
 		}
-		d.synced.Store(uint64(d.log.Last()))
+		d.synced.Store(uint64(d.log.LastZxid()))
 		report(op)
 		if err != nil {
 			return done, err
@@ -98,10 +98,10 @@ func (d *Disk) Execute(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 	return done, nil
 }
 
-// Lacks reports whether disk work failed only for lack of a resource: file descriptors, memory or disk space. Such work can
+// IsRetryable reports whether disk work failed only for lack of a resource: file descriptors, memory or disk space. Such work can
 // be retried.
-func Lacks(err error) bool {
-	return vfs.Lacks(err) && !errors.Is(err, wal.ErrFailed) && !errors.Is(err, datadir.ErrFailed)
+func IsRetryable(err error) bool {
+	return vfs.IsExhausted(err) && !errors.Is(err, wal.ErrFailed) && !errors.Is(err, datadir.ErrFailed)
 }
 
 // appendBytes is the size up to which consecutive appends are combined into one write.
@@ -116,13 +116,13 @@ func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
 		d.batch = append(d.batch, ops[i+1].Records...)
 		bytes += rawBytes(ops[i+1].Records)
 	}
-	if err := d.admitFormats(d.batch); err != nil {
+	if err := d.checkAndRecordFormats(d.batch); err != nil {
 		return i, err
 	}
-	d.log.NoteCommitted(ops[i].Committed)
+	d.log.SetCommitted(ops[i].Committed)
 	write := d.log.Append
 	if i+1 == len(ops) {
-		write = d.log.AppendLast
+		write = d.log.AppendBeforeSync
 	}
 	err := write(d.batch)
 	if err == nil {
@@ -132,11 +132,11 @@ func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
 	return i, err
 }
 
-// Logged counts records of the log: those that the last start replayed, and those appended since then.
-type Logged struct{ Records, Bytes int64 }
+// LogCounts counts records of the log: those that the last start replayed, and those appended since then.
+type LogCounts struct{ Records, Bytes int64 }
 
-// Logged returns the current counts.
-func (d *Disk) Logged() Logged { return Logged{d.records.Load(), d.bytes.Load()} }
+// LogCounts returns the current counts.
+func (d *Disk) LogCounts() LogCounts { return LogCounts{d.records.Load(), d.bytes.Load()} }
 
 func (d *Disk) noteLogged(records int, bytes int64) {
 	d.records.Add(int64(records))
@@ -150,16 +150,16 @@ func rawBytes(records []record.Record) (sum int64) {
 	return sum
 }
 
-// mark stores that the configuration at op.Zxid is committed. This also binds the data directory to its
+// markConfigCommitted stores that the configuration at op.Zxid is committed. This also binds the data directory to its
 // cluster.
-func (d *Disk) mark(op *zab.PersistOp) error {
-	if err := d.bind(op.Cluster); err != nil {
+func (d *Disk) markConfigCommitted(op *zab.PersistOp) error {
+	if err := d.bindToCluster(op.Cluster); err != nil {
 		return err
 	}
-	return d.dir.MarkConfig(op.Zxid)
+	return d.dir.MarkConfigCommitted(op.Zxid)
 }
 
-func (d *Disk) bind(id [16]byte) error {
+func (d *Disk) bindToCluster(id [16]byte) error {
 	if d.dir.Identity().ClusterID == id {
 		return nil
 	}
@@ -170,10 +170,10 @@ func (d *Disk) bind(id [16]byte) error {
 	return nil
 }
 
-// install lets the log continue after a received snapshot, which is already on disk under its final name
+// installSnapshot lets the log continue after a received snapshot, which is already on disk under its final name
 // (rule install-all-or-nothing).
-func (d *Disk) install(op *zab.PersistOp) error {
-	received := d.Arrived(op.Link)
+func (d *Disk) installSnapshot(op *zab.PersistOp) error {
+	received := d.StagedSnapshot(op.Link)
 	if received == nil || received.Zxid != op.Zxid {
 		return fmt.Errorf("snapshot %s cannot be installed, because it was not received", op.Zxid)
 	}
@@ -181,7 +181,7 @@ func (d *Disk) install(op *zab.PersistOp) error {
 	if err != nil {
 		return err
 	}
-	if err := d.bind(cfg.Cluster); err != nil {
+	if err := d.bindToCluster(cfg.Cluster); err != nil {
 		return err
 	}
 	if received.Tree.Format3() {
@@ -189,34 +189,34 @@ func (d *Disk) install(op *zab.PersistOp) error {
 			return err
 		}
 	}
-	if err := d.dir.MarkConfig(received.ConfigZxid); err != nil {
+	if err := d.dir.MarkConfigCommitted(received.ConfigZxid); err != nil {
 		return err
 	}
 	if err := d.emptyLog(received); err != nil {
 		return err
 	}
-	d.noteSnapshotSize(op.Zxid, received.Tree.Bytes())
+	d.reportSnapshotSize(op.Zxid, received.Tree.Bytes())
 	d.noteSnapshot(op.Zxid)
-	d.freeSpace()
+	d.tryRemoveSurplus()
 	return nil
 }
 
-// Offer stores an accepted snapshot for the PersistInstall that follows. The snapshot is kept until Take is called.
-func (d *Disk) Offer(link zab.LinkID, state *replica.State) {
+// StageReceivedSnapshot stores an accepted snapshot for the PersistInstall that follows. The snapshot is kept until Take is called.
+func (d *Disk) StageReceivedSnapshot(link zab.LinkID, state *replica.State) {
 	d.mu.Lock()
 	d.arrived[link] = state
 	d.mu.Unlock()
 }
 
-// Arrived returns the snapshot that was received on a link, or nil.
-func (d *Disk) Arrived(link zab.LinkID) *replica.State {
+// StagedSnapshot returns the snapshot that was received on a link, or nil.
+func (d *Disk) StagedSnapshot(link zab.LinkID) *replica.State {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.arrived[link]
 }
 
-// Take is like Arrived, but also forgets the snapshot. The caller uses it to replace the state in memory.
-func (d *Disk) Take(link zab.LinkID) *replica.State {
+// TakeStagedSnapshot is like StagedSnapshot, but also forgets the snapshot. The caller uses it to replace the state in memory.
+func (d *Disk) TakeStagedSnapshot(link zab.LinkID) *replica.State {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	state := d.arrived[link]
@@ -224,43 +224,43 @@ func (d *Disk) Take(link zab.LinkID) *replica.State {
 	return state
 }
 
-// Idle marks all records of the log as durable, and the records up to the given zxid as committed. So the next start
+// SealLog marks all records of the log as durable, and the records up to the given zxid as committed. So the next start
 // can apply these without waiting for a leader.
-func (d *Disk) Idle(committed zxid.Zxid) error {
-	d.log.NoteCommitted(committed)
-	return d.log.Seal()
+func (d *Disk) SealLog(committed zxid.Zxid) error {
+	d.log.SetCommitted(committed)
+	return d.log.WriteSeal()
 }
 
-// SealLazily is like Idle, but does not sync. A power cut may undo its effect until the next append is durable, or
-// until Idle is called.
-func (d *Disk) SealLazily(committed zxid.Zxid) error {
-	d.log.NoteCommitted(committed)
-	return d.log.SealLazily()
+// SealLogWithoutFsync is like SealLog, but does not fsync. A power cut may undo its effect until the next append is durable, or
+// until SealLog is called.
+func (d *Disk) SealLogWithoutFsync(committed zxid.Zxid) error {
+	d.log.SetCommitted(committed)
+	return d.log.SealWithoutFsync()
 }
 
-// Last returns the newest record of the log.
-func (d *Disk) Last() zxid.Zxid { return d.log.Last() }
+// LastZxid returns the newest record of the log.
+func (d *Disk) LastZxid() zxid.Zxid { return d.log.LastZxid() }
 
-// Headroom reserves the next log segment before the current one is full. An error means that the disk
+// PreallocateNextSegment reserves the next log segment before the current one is full. An error means that the disk
 // is full, not that data was lost (rule foresee-a-full-disk).
-func (d *Disk) Headroom() error { return d.log.Headroom() }
+func (d *Disk) PreallocateNextSegment() error { return d.log.PreallocateNextSegment() }
 
 // ReadLog returns raw records after this zxid.
 func (d *Disk) ReadLog(after zxid.Zxid, maxBytes int) ([]byte, error) {
 	return d.log.Read(after, maxBytes, nil)
 }
 
-// AskTrim asks the writer to remove surplus snapshots, and log segments that no kept snapshot needs.
-func (d *Disk) AskTrim() {
+// RequestPurge asks the writer to remove surplus snapshots, and log segments that no kept snapshot needs.
+func (d *Disk) RequestPurge() {
 	d.mu.Lock()
 	d.trimRequested = true
 	d.mu.Unlock()
 }
 
-// TrimIfAsked does nothing unless AskTrim was called. It then removes the log segments up to the oldest kept snapshot
+// PurgeIfRequested does nothing unless RequestPurge was called. It then removes the log segments up to the oldest kept snapshot
 // (rule keep-good-snapshots), and the damaged segments that the newest snapshot covers. It returns the zxid after which
 // the log now begins.
-func (d *Disk) TrimIfAsked() (base zxid.Zxid, trimmed bool, err error) {
+func (d *Disk) PurgeIfRequested() (base zxid.Zxid, trimmed bool, err error) {
 	d.mu.Lock()
 	requested := d.trimRequested
 	d.trimRequested = false
@@ -268,11 +268,11 @@ func (d *Disk) TrimIfAsked() (base zxid.Zxid, trimmed bool, err error) {
 	if !requested {
 		return 0, false, nil
 	}
-	if err := d.reclaim(); err != nil {
+	if err := d.verifyDirOwnership(); err != nil {
 		return 0, false, err
 	}
-	d.lookForMoreDamage()
-	d.freeSpace()
+	d.rescanForDamage()
+	d.tryRemoveSurplus()
 	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	if err == nil && len(list) >= d.opt.SnapshotsKept && d.Damage().SnapshotFrom == 0 {
 		err = d.log.TrimThrough(min(list[len(list)-1].Zxid, d.currentSnapshot()))

@@ -13,7 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// TestAppendsAreCombined: consecutive appends become one write and one sync, up to the next operation of
+// TestAppendsAreCombined: consecutive appends become one write and one fsync, up to the next operation of
 // another kind.
 func TestAppendsAreCombined(t *testing.T) {
 	fsys := vfs.NewMemory()
@@ -41,7 +41,7 @@ func TestAppendsAreCombined(t *testing.T) {
 	}
 	before := model.disk.log.Stats()
 	var reported []uint64
-	if done, err := model.disk.Execute(ops, func(o *zab.PersistOp) { reported = append(reported, o.Seq) }); err != nil ||
+	if done, err := model.disk.Persist(ops, func(o *zab.PersistOp) { reported = append(reported, o.Seq) }); err != nil ||
 		done != len(ops) {
 		t.Fatalf("%d of %d operations are done: %v", done, len(ops), err)
 	}
@@ -76,7 +76,7 @@ func TestAppendsAreCombined(t *testing.T) {
 func TestOutOfResourcesMidway(t *testing.T) {
 	exhausted := false
 	o := options(vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
-		if exhausted && op.Opens() {
+		if exhausted && op.OpensFile() {
 			return syscall.EMFILE
 		}
 		return nil
@@ -94,19 +94,19 @@ func TestOutOfResourcesMidway(t *testing.T) {
 		}
 		ops[i].Seq = uint64(i + 1)
 	}
-	_, err = model.disk.Execute(ops[:1], func(*zab.PersistOp) {})
+	_, err = model.disk.Persist(ops[:1], func(*zab.PersistOp) {})
 	require.NoError(t, err)
-	require.NoError(t, model.disk.bind(cluster))
+	require.NoError(t, model.disk.bindToCluster(cluster))
 	ops = ops[1:]
 	exhausted = true
 	reported := uint64(0)
 	report := func(o *zab.PersistOp) { reported = o.Seq }
-	done, err := model.disk.Execute(ops, report)
-	if !Lacks(err) || done != 1 || reported != 2 {
+	done, err := model.disk.Persist(ops, report)
+	if !IsRetryable(err) || done != 1 || reported != 2 {
 		t.Fatalf("%d operations are done, reported up to %d: %v; want 1, up to 2, and no descriptor", done, reported, err)
 	}
 	exhausted = false
-	if done, err = model.disk.Execute(ops[1:], report); err != nil || done != 1 || reported != 3 {
+	if done, err = model.disk.Persist(ops[1:], report); err != nil || done != 1 || reported != 3 {
 		t.Fatalf("later %d operations are done, reported up to %d: %v; want 1, up to 3", done, reported, err)
 	}
 }

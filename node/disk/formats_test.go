@@ -79,9 +79,9 @@ func TestLaterVersions(t *testing.T) {
 		model := withFewRecords(t, vfs.NewMemory())
 		last := model.records[len(model.records)-1]
 		r := record.View(record.Append(nil, last.Chain, last.Zxid+1, record.Transaction, []byte{formats.NewestTransactionVersion + 1, 0, 0}))
-		_, err := model.disk.Execute([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{r}}}, func(*zab.PersistOp) {})
-		if !formats.IsUnknown(err) || model.disk.Last() != last.Zxid {
-			t.Errorf("got %v, the log ends with %s", err, model.disk.Last())
+		_, err := model.disk.Persist([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{r}}}, func(*zab.PersistOp) {})
+		if !formats.IsUnknown(err) || model.disk.LastZxid() != last.Zxid {
+			t.Errorf("got %v, the log ends with %s", err, model.disk.LastZxid())
 		}
 	})
 }
@@ -103,7 +103,7 @@ func TestFirstRecordOfFormat3MarksTheDirectory(t *testing.T) {
 	last := model.records[len(model.records)-1]
 	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpSetFormat, Format3: true})
 	r := record.View(record.Append(nil, last.Chain, last.Zxid+1, record.Transaction, txn))
-	_, err := model.disk.Execute([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{r}}}, func(*zab.PersistOp) {})
+	_, err := model.disk.Persist([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{r}}}, func(*zab.PersistOp) {})
 	require.NoError(t, errors.Join(err, model.disk.Close(true)))
 	requireFormat("format 3\n", 3)
 

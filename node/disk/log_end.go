@@ -37,7 +37,7 @@ func ReadLogEnd(fsys vfs.FS, data, logDir string) LogEnd {
 	d.headersOnly = true
 	d.logDir = logDir
 	if d.dir, end.Err = datadir.Inspect(fsys, data); end.Err == nil {
-		_, end.Err = d.load(new(Found))
+		_, end.Err = d.load(new(RecoveryInfo))
 	}
 	if d.log == nil {
 		end.Last, _ = wal.Find(fsys, logDir, math.MaxUint64, nil) // Err has the reason if this fails too
@@ -45,9 +45,9 @@ func ReadLogEnd(fsys vfs.FS, data, logDir string) LogEnd {
 		return end
 	}
 	defer d.log.Close() //nolint:errcheck // read only
-	end.Last = wal.Position{Zxid: d.log.Last(), Chain: d.log.LastChain()}
+	end.Last = wal.Position{Zxid: d.log.LastZxid(), Chain: d.log.LastChainHash()}
 	end.base, _ = d.log.Base()
-	end.committed = d.committedInLog()
+	end.committed = d.lastCommittedInLog()
 	return end
 }
 
@@ -70,7 +70,7 @@ func (e LogEnd) Contradicts(other LogEnd) bool {
 // LooksComplete reports whether a log fits the newest snapshot and the last stop of its data directory. It reads at most two segments.
 // If it returns false, ask ReadLogEnd.
 func LooksComplete(fsys vfs.FS, dir *datadir.Dir) bool {
-	bases, logErr := wal.Bases(fsys, dir.LogDir())
+	bases, logErr := wal.SegmentBaseZxids(fsys, dir.LogDir())
 	snapshots, err := listSnapshots(fsys, dir.SnapDir())
 	if cmp.Or(logErr, err) != nil || len(bases) == 0 {
 		return false
@@ -85,7 +85,7 @@ func LooksComplete(fsys vfs.FS, dir *datadir.Dir) bool {
 		return false
 	}
 	defer l.Close() //nolint:errcheck // read only
-	if stoppedAt, known := dir.Stopped(); known && l.Last() != stoppedAt || l.Last().Epoch() > dir.Meta().Accepted {
+	if stoppedAt, known := dir.LastCleanStop(); known && l.LastZxid() != stoppedAt || l.LastZxid().Epoch() > dir.Meta().Accepted {
 		return false
 	}
 	if len(snapshots) == 0 {
@@ -112,8 +112,8 @@ func readHeader(fsys vfs.FS, dir, name string) (*replica.State, error) {
 	return stateOf(r.Header(), nil), r.Close()
 }
 
-// LastWrite describes the last record up to z in a log, for a message.
-func LastWrite(fsys vfs.FS, logDir string, z zxid.Zxid) string {
+// DescribeLastWrite describes the last record up to z in a log, for a message.
+func DescribeLastWrite(fsys vfs.FS, logDir string, z zxid.Zxid) string {
 	last, ms, err := findWrite(fsys, logDir, z)
 	if err != nil {
 		return fmt.Sprintf("an unreadable record (%v)", err)
@@ -124,7 +124,7 @@ func LastWrite(fsys vfs.FS, logDir string, z zxid.Zxid) string {
 // findWrite returns the last record up to z in a log, and the time of the last transaction up to that record. The time
 // is 0 if the record's segment has no such transaction.
 func findWrite(fsys vfs.FS, logDir string, z zxid.Zxid) (last zxid.Zxid, ms int64, err error) {
-	found, err := wal.Find(fsys, logDir, z, func(r record.Record) { ms = cmp.Or(orderedMs(r), ms) })
+	found, err := wal.Find(fsys, logDir, z, func(r record.Record) { ms = cmp.Or(timestampMs(r), ms) })
 	return found.Zxid, ms, err
 }
 

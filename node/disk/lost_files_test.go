@@ -120,7 +120,7 @@ func TestSealDoesNotHideAnEmptiedLog(t *testing.T) {
 	require.NoError(t, model.write(1))
 	files := filesOf(t, fsys, segments)
 	truncateFiles(t, fsys, 0, files[len(files)-1])
-	require.NoError(t, model.disk.Idle(model.reportedDurable))
+	require.NoError(t, model.disk.SealLog(model.reportedDurable))
 	require.NoError(t, model.write(1))
 	model.repair(t)
 	model.expectReopens(t, fsys)

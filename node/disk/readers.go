@@ -15,7 +15,7 @@ import (
 // A removed file keeps its space for as long as it is open. A scrub or a transfer can keep a snapshot open for minutes, so they
 // open it through the type readers, which can close it under them (rule removal-frees-space).
 
-// errSpaceNeeded is the error of a read after readers.closeRemoved has closed the file.
+// errSpaceNeeded is the error of a read after readers.closeOneUnlinked has closed the file.
 var errSpaceNeeded = fmt.Errorf("the snapshot was removed, and the disk needs its space: %w", fs.ErrNotExist)
 
 // purpose says why a snapshot is read. The lower one loses its file first.
@@ -26,19 +26,19 @@ const (
 	forTransfer
 )
 
-// readers knows the snapshots that are open for a long time: one for each scrub, removal and transfer. Any goroutine may use it.
-type readers struct {
+// snapshotReaders knows the snapshots that are open for a long time: one for each scrub, removal and transfer. Any goroutine may use it.
+type snapshotReaders struct {
 	mu    sync.Mutex
 	files []*readerFile
 }
 
 // track returns a file system whose method Open adds the file to r, until the file is closed.
-func (r *readers) track(fsys vfs.FS, why purpose) vfs.FS {
+func (r *snapshotReaders) track(fsys vfs.FS, why purpose) vfs.FS {
 	return trackingFS{FS: fsys, readers: r, purpose: why}
 }
 
-// removed returns the open files that have no name any more.
-func (r *readers) removed() []*readerFile {
+// unlinkedFiles returns the open files that have no name any more.
+func (r *snapshotReaders) unlinkedFiles() []*readerFile {
 	r.mu.Lock()
 	files := slices.Clone(r.files)
 	r.mu.Unlock()
@@ -48,10 +48,10 @@ func (r *readers) removed() []*readerFile {
 	})
 }
 
-// removedBytes returns the space that closeRemoved can free.
-func (r *readers) removedBytes() (sum int64) {
+// unlinkedBytes returns the space that closeOneUnlinked can free.
+func (r *snapshotReaders) unlinkedBytes() (sum int64) {
 	counted := map[string]bool{}
-	for _, f := range r.removed() {
+	for _, f := range r.unlinkedFiles() {
 		if size, err := f.Size(); err == nil && !counted[f.name] {
 			counted[f.name] = true
 			sum += size
@@ -60,10 +60,10 @@ func (r *readers) removedBytes() (sum int64) {
 	return sum
 }
 
-// closeRemoved closes one file that has no name any more, and reports whether there was any. It does not wait for the reader,
+// closeOneUnlinked closes one file that has no name any more, and reports whether there was any. It does not wait for the reader,
 // because a transfer reads nothing while its receiver is stalled.
-func (r *readers) closeRemoved() bool {
-	removed := r.removed()
+func (r *snapshotReaders) closeOneUnlinked() bool {
+	removed := r.unlinkedFiles()
 	if len(removed) == 0 {
 		return false
 	}
@@ -74,7 +74,7 @@ func (r *readers) closeRemoved() bool {
 
 type trackingFS struct {
 	vfs.FS
-	readers *readers
+	readers *snapshotReaders
 	purpose purpose
 }
 
@@ -90,7 +90,7 @@ func (t trackingFS) Open(name string) (vfs.File, error) {
 	return f, nil
 }
 
-// readerFile is an open snapshot. Both its reader and readers.closeRemoved may close it, at any time.
+// readerFile is an open snapshot. Both its reader and readers.closeOneUnlinked may close it, at any time.
 type readerFile struct {
 	vfs.File
 	name   string

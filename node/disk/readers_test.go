@@ -17,7 +17,7 @@ func (model *diskModel) replaceNewestSnapshot(t *testing.T) {
 	_, err := model.removeAllOutdated()
 	require.NoError(t, err)
 	for dropped := true; dropped; {
-		dropped = model.disk.log.DropSpare()
+		dropped = model.disk.log.RemoveSpareSegment()
 	}
 }
 
@@ -28,11 +28,11 @@ func TestAScrubLetsGoOfARemovedSnapshot(t *testing.T) {
 	scrub := model.disk.ScrubSnapshot(model.disk.NewestSnapshot())
 	scrub.Step()
 	model.replaceNewestSnapshot(t)
-	before := fsys.Used()
+	before := fsys.UsedBytes()
 
 	read, _ := scrub.Step()
 	require.Zero(t, read)
-	require.Equal(t, before-size, fsys.Used())
+	require.Equal(t, before-size, fsys.UsedBytes())
 	require.NoError(t, model.disk.Damage().Err)
 }
 
@@ -41,10 +41,10 @@ func TestAScrubThatLostItsFileDoesNotBlameANewOneOfThatName(t *testing.T) {
 	name := model.disk.NewestSnapshotFile()
 	content, err := vfs.ReadFile(fsys, name, 1<<20)
 	require.NoError(t, err)
-	check := model.disk.checkOnDisk(model.disk.NewestSnapshot())
+	check := model.disk.newSnapshotCheck(model.disk.NewestSnapshot())
 	require.NoError(t, check.begin()) // one step would read all of so small a file
 	require.NoError(t, fsys.Remove(name))
-	require.True(t, model.disk.readers.closeRemoved())
+	require.True(t, model.disk.readers.closeOneUnlinked())
 	require.NoError(t, vfs.WriteFile(fsys, name, content))
 
 	check.step()
@@ -61,26 +61,26 @@ func TestATransferKeepsARemovedSnapshotUntilItsSpaceIsNeeded(t *testing.T) {
 	require.NoError(t, err)
 	_, err = file.ReadAt(make([]byte, file.Size), 0)
 	require.NoError(t, err)
-	before := fsys.Used()
+	before := fsys.UsedBytes()
 
-	require.True(t, model.disk.DropSpare())
-	require.Equal(t, before-file.Size, fsys.Used())
+	require.True(t, model.disk.RemoveOneUnusedFile())
+	require.Equal(t, before-file.Size, fsys.UsedBytes())
 	_, err = file.ReadAt(make([]byte, 1), 0)
 	require.ErrorIs(t, err, fs.ErrNotExist)
 
-	require.False(t, model.disk.DropSpare())
+	require.False(t, model.disk.RemoveOneUnusedFile())
 	_, err = newest.ReadAt(make([]byte, newest.Size), 0)
 	require.NoError(t, errors.Join(err, newest.Close(), file.Close()))
 }
 
 func TestARemovedSnapshotThatIsOpenDoesNotLowerTheLimit(t *testing.T) {
 	model, fsys := withThreeSnapshots(t)
-	fsys.SetCapacity(fsys.Used() + 1<<20)
+	fsys.SetCapacity(fsys.UsedBytes() + 1<<20)
 	limit := func() int64 {
 		for range 3 { // the gauge takes a median
-			model.disk.MeasureRoom()
+			model.disk.MeasureFreeSpace()
 		}
-		return model.disk.Room().TreeBytesMax()
+		return model.disk.SpaceGauge().TreeBytesMax()
 	}
 	_, file, err := model.disk.OpenSnapshot()
 	require.NoError(t, err)
@@ -94,7 +94,7 @@ func TestARemovalNeedsAWholeReadingOfItsFallback(t *testing.T) {
 	for name, interfere := range map[string]func(*diskModel, *vfs.Memory) (wholeReading bool){
 		"the reading was abandoned": func(*diskModel, *vfs.Memory) bool { return false },
 		"another snapshot has become the fallback": func(model *diskModel, _ *vfs.Memory) bool {
-			_, _, err := model.disk.MakeRoom()
+			_, _, err := model.disk.FreeSpace()
 			require.NoError(t, err)
 			return true
 		},
@@ -109,7 +109,7 @@ func TestARemovalNeedsAWholeReadingOfItsFallback(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			model, fsys := withThreeSnapshots(t)
-			removal, err := model.disk.BeginRemoval()
+			removal, err := model.disk.BeginPurgeOfOldest()
 			require.NoError(t, err)
 			done := removal.Verify()
 			require.False(t, done)
@@ -119,11 +119,11 @@ func TestARemovalNeedsAWholeReadingOfItsFallback(t *testing.T) {
 			}
 			removal.Abandon()
 
-			before := fsys.Used()
+			before := fsys.UsedBytes()
 			_, removed, err := removal.Finish()
 			require.NoError(t, err)
 			require.False(t, removed)
-			require.Equal(t, before, fsys.Used())
+			require.Equal(t, before, fsys.UsedBytes())
 		})
 	}
 }
@@ -131,21 +131,21 @@ func TestARemovalNeedsAWholeReadingOfItsFallback(t *testing.T) {
 func TestAFailedReservationKeepsWhatNoRemovalCanSupply(t *testing.T) {
 	model, fsys := withThreeSnapshots(t)
 	const free, kept = 1 << 20, 1<<20 - 100
-	fsys.SetCapacity(fsys.Used() + free)
+	fsys.SetCapacity(fsys.UsedBytes() + free)
 	for range 3 { // the gauge takes a median
-		model.disk.MeasureRoom()
+		model.disk.MeasureFreeSpace()
 	}
-	before := fsys.Used()
+	before := fsys.UsedBytes()
 	s := model.disk.BeginSnapshot(model.state)
-	defer s.Release()
-	size := kept + model.disk.outdatedBesideSnapshots() - model.disk.opt.SegmentBytes // the snapshot may need one more segment
-	require.True(t, vfs.LacksSpace(s.Reserve(size)))
-	require.Equal(t, before+kept, fsys.Used())
+	defer s.ReleaseImage()
+	size := kept + model.disk.purgeableBytesOnSnapshotDisk() - model.disk.opt.SegmentBytes // the snapshot may need one more segment
+	require.True(t, vfs.IsDiskFull(s.Preallocate(size)))
+	require.Equal(t, before+kept, fsys.UsedBytes())
 
 	_, err := model.removeAllOutdated()
 	require.NoError(t, err)
 	for dropped := true; dropped; {
-		dropped = model.disk.DropSpare()
+		dropped = model.disk.RemoveOneUnusedFile()
 	}
-	require.NoError(t, s.Reserve(size))
+	require.NoError(t, s.Preallocate(size))
 }

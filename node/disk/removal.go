@@ -14,10 +14,10 @@ import (
 // Nothing is lost: a later snapshot that the log continues was read from the disk just before, and the log after that snapshot
 // stays (rule keep-good-snapshots). While damage is known, the oldest files may be the only good ones, so they stay too.
 
-// MakeRoom does all steps of BeginRemoval's result at once, and reports whether it has removed anything. It also returns the zxid
+// FreeSpace does all steps of BeginPurgeOfOldest's result at once, and reports whether it has removed anything. It also returns the zxid
 // after which the log now begins. Only the writer may call it, and only after an allocation has failed for lack of space.
-func (d *Disk) MakeRoom() (base zxid.Zxid, removed bool, err error) {
-	r, err := d.BeginRemoval()
+func (d *Disk) FreeSpace() (base zxid.Zxid, removed bool, err error) {
+	r, err := d.BeginPurgeOfOldest()
 	if r == nil {
 		return 0, false, err
 	}
@@ -27,10 +27,10 @@ func (d *Disk) MakeRoom() (base zxid.Zxid, removed bool, err error) {
 	return r.Finish()
 }
 
-// BeginRemoval prepares to remove the oldest snapshot and its log, for the server's own packages. It returns nil if the server
+// BeginPurgeOfOldest prepares to remove the oldest snapshot and its log, for the server's own packages. It returns nil if the server
 // must keep all that it has. Only the writer may call it, and only if the disk lacks space.
-func (d *Disk) BeginRemoval() (diskspace.Removal, error) {
-	d.gauge.NoteRanOut()
+func (d *Disk) BeginPurgeOfOldest() (diskspace.Purge, error) {
+	d.gauge.NoteDiskFull()
 	if !d.mayRemoveOutdated() {
 		return nil, nil
 	}
@@ -38,25 +38,25 @@ func (d *Disk) BeginRemoval() (diskspace.Removal, error) {
 	if oldest == nil {
 		return nil, err
 	}
-	return &removal{d: d, fallback: d.checkOnDisk(oldest.fallback)}, nil
+	return &oldestPurge{d: d, fallback: d.newSnapshotCheck(oldest.fallback)}, nil
 }
 
-func (d *Disk) mayRemoveOutdated() bool { return d.gauge.Protects() && d.Damage().Err == nil }
+func (d *Disk) mayRemoveOutdated() bool { return d.gauge.ProtectionEnabled() && d.Damage().Err == nil }
 
-// removal implements diskspace.Removal.
-type removal struct {
+// oldestPurge implements diskspace.Purge.
+type oldestPurge struct {
 	d        *Disk
 	fallback *snapshotCheck
 }
 
-func (r *removal) Verify() (done bool) {
+func (r *oldestPurge) Verify() (done bool) {
 	_, done = r.fallback.step()
 	return done
 }
 
-func (r *removal) Abandon() { r.fallback.close() }
+func (r *oldestPurge) Abandon() { r.fallback.close() }
 
-func (r *removal) Finish() (base zxid.Zxid, removed bool, err error) {
+func (r *oldestPurge) Finish() (base zxid.Zxid, removed bool, err error) {
 	d := r.d
 	d.retention.Lock()
 	defer d.retention.Unlock()
@@ -68,7 +68,7 @@ func (r *removal) Finish() (base zxid.Zxid, removed bool, err error) {
 	if !r.fallback.passed {
 		return 0, false, r.fallback.err
 	}
-	if err := d.reclaim(); err != nil || !d.mayRemoveOutdated() { // a scrub may have found damage in the meantime
+	if err := d.verifyDirOwnership(); err != nil || !d.mayRemoveOutdated() { // a scrub may have found damage in the meantime
 		return 0, false, err
 	}
 	if oldest.snapshot != "" {

@@ -72,7 +72,7 @@ func TestSnapshotReplacesAnotherBranch(t *testing.T) {
 // No leader sends a snapshot that contradicts records of the promised epoch. These may be committed, so the log must stay.
 func TestSnapshotKeepsRecordsOfThePromisedEpoch(t *testing.T) {
 	model, fsys := withDivergedLog(t)
-	orphan := record.View(record.Append(nil, model.disk.log.LastChain(), zxid.New(3, 0), record.Epoch, nil))
+	orphan := record.View(record.Append(nil, model.disk.log.LastChainHash(), zxid.New(3, 0), record.Epoch, nil))
 	_, err := WriteState(fsys, "/data/snap", model.state)
 	require.NoError(t, err)
 	require.NoError(t, model.appendRecord(orphan))
@@ -87,12 +87,12 @@ func TestSupersededSnapshotDoesNotWait(t *testing.T) {
 	model, _ := withTenRecords(t)
 	model.apply()
 	s := model.disk.BeginSnapshot(model.state)
-	defer s.Release()
-	for !s.Taken() {
-		s.Take()
+	defer s.ReleaseImage()
+	for !s.ImageComplete() {
+		s.CopyNextChunk()
 	}
 	require.NoError(t, model.install(5))
-	if s.Lags() {
+	if s.MustWaitForLog() {
 		t.Error("the snapshot waits for a log that begins after it")
 	}
 }
@@ -102,7 +102,7 @@ func TestStartAfterAStopNoticesALostSegment(t *testing.T) {
 	model, fsys := emptyServer(t)
 	for len(filesOf(t, fsys, segments)) < 2 {
 		require.NoError(t, model.write(1))
-		require.NoError(t, model.disk.Idle(model.reportedDurable))
+		require.NoError(t, model.disk.SealLog(model.reportedDurable))
 	}
 	require.NoError(t, model.disk.Close(true))
 	require.NoError(t, fsys.Remove(filesOf(t, fsys, segments)[1]))
@@ -174,7 +174,7 @@ func TestSnapshotThatCannotBeOpenedIsNotDamaged(t *testing.T) {
 	fsys.Kill()
 	newest := filesOf(t, fsys, snapshots)[1]
 	_, _, _, _, err := Open(options(vfs.Faulty{Base: fsys, Hook: func(op vfs.Op, name string) error {
-		if op.Opens() && name == newest {
+		if op.OpensFile() && name == newest {
 			return syscall.EMFILE
 		}
 		return nil

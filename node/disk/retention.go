@@ -14,12 +14,12 @@ import (
 
 // This file removes files that the server does not need. All of that also works on a full disk.
 
-// removeSurplus removes the snapshots beyond Options.SnapshotsKept, whether this server has written or received them.
+// purgeOldSnapshots removes the snapshots beyond Options.SnapshotsKept, whether this server has written or received them.
 // It always keeps the newest snapshot that the log continues, because a later snapshot that was received might never
 // get installed.
-func (d *Disk) removeSurplus() error { return d.removeSurplusBefore(d.currentSnapshot()) }
+func (d *Disk) purgeOldSnapshots() error { return d.purgeSnapshotsBefore(d.currentSnapshot()) }
 
-func (d *Disk) removeSurplusBefore(neededFrom zxid.Zxid) error {
+func (d *Disk) purgeSnapshotsBefore(neededFrom zxid.Zxid) error {
 	d.retention.Lock()
 	defer d.retention.Unlock()
 	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
@@ -30,7 +30,7 @@ func (d *Disk) removeSurplusBefore(neededFrom zxid.Zxid) error {
 	if needed < 0 {
 		return nil
 	}
-	if err := d.checkPlace(); err != nil {
+	if err := d.checkLogNotReplaced(); err != nil {
 		return err
 	}
 	base, _ := d.log.Base()
@@ -42,9 +42,9 @@ func (d *Disk) removeSurplusBefore(neededFrom zxid.Zxid) error {
 	return err
 }
 
-// freeSpace calls removeSurplus and ignores its error, because the caller's work may succeed anyway. If the error
+// tryRemoveSurplus calls purgeOldSnapshots and ignores its error, because the caller's work may succeed anyway. If the error
 // persists, the next snapshot reports it when it completes.
-func (d *Disk) freeSpace() { _ = d.removeSurplus() }
+func (d *Disk) tryRemoveSurplus() { _ = d.purgeOldSnapshots() }
 
 // errSpaceFreed says that a start failed for lack of disk space, and is worth another attempt because some space has
 // been freed.
@@ -55,7 +55,7 @@ var errSpaceFreed = errors.New("old files were removed")
 func (d *Disk) freeSpaceForStart() bool {
 	before, _ := listSnapshots(d.opt.FS, d.dir.SnapDir()) // after an error, nothing counts as removed
 	base, _ := d.log.Base()
-	if err := d.removeSurplusBefore(min(base, d.currentSnapshot())); err != nil {
+	if err := d.purgeSnapshotsBefore(min(base, d.currentSnapshot())); err != nil {
 		return false
 	}
 	after, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
@@ -64,23 +64,23 @@ func (d *Disk) freeSpaceForStart() bool {
 
 // removeOldFilesForStart removes old files if a start has failed for lack of space, and then returns errSpaceFreed. Otherwise it
 // returns the start's own error, which may be nil.
-func (d *Disk) removeOldFilesForStart(cause error, found *Found) error {
+func (d *Disk) removeOldFilesForStart(cause error, found *RecoveryInfo) error {
 	// Do not free space if files were just set aside, because the older snapshots may belong with those files.
-	if !vfs.LacksSpace(cause) || found.Unused != "" {
+	if !vfs.IsDiskFull(cause) || found.Unused != "" {
 		return cause
 	}
 	if d.freeSpaceForStart() {
 		return errSpaceFreed
 	}
-	if !Lacks(cause) {
-		return cause // a sync has failed, so the files may not be what they seem
+	if !IsRetryable(cause) {
+		return cause // an fsync has failed, so the files may not be what they seem
 	}
-	d.MeasureRoom()
-	_, removed, err := d.MakeRoom()
+	d.MeasureFreeSpace()
+	_, removed, err := d.FreeSpace()
 	if !removed {
 		return errors.Join(cause, err)
 	}
-	found.MadeRoom++
+	found.Removals++
 	return errSpaceFreed
 }
 
@@ -88,15 +88,15 @@ func (d *Disk) removeOldFilesForStart(cause error, found *Found) error {
 // first removes the old segments. Nothing is lost: the snapshot has all their committed records, and after a crash the
 // next start uses the snapshot if the remaining log is not enough.
 func (d *Disk) emptyLog(s *replica.State) error {
-	err := d.log.Rebase(s.Zxid, s.Chain)
-	if !Lacks(err) || !vfs.LacksSpace(err) {
+	err := d.log.ResetTo(s.Zxid, s.Chain)
+	if !IsRetryable(err) || !vfs.IsDiskFull(err) {
 		return err
 	}
-	d.freeSpace()
+	d.tryRemoveSurplus()
 	if err := d.log.TrimThrough(s.Zxid); err != nil && !errors.Is(err, vfs.ErrInUse) {
 		return err
 	}
-	return d.log.Rebase(s.Zxid, s.Chain)
+	return d.log.ResetTo(s.Zxid, s.Chain)
 }
 
 // currentSnapshot returns the newest snapshot that the log continues, even if it is damaged; 0 for none.
@@ -106,9 +106,9 @@ func (d *Disk) currentSnapshot() zxid.Zxid {
 	return d.newest
 }
 
-// KeepReceived verifies a received snapshot, and adds it to this server's snapshots.
-func (d *Disk) KeepReceived(r *snapshot.Receiver) error {
-	if err := d.checkPlace(); err != nil {
+// StoreReceivedSnapshot verifies a received snapshot, and adds it to this server's snapshots.
+func (d *Disk) StoreReceivedSnapshot(r *snapshot.Receiver) error {
+	if err := d.checkLogNotReplaced(); err != nil {
 		return errors.Join(err, r.Abort())
 	}
 	d.retention.Lock()
@@ -125,15 +125,15 @@ func (d *Disk) KeepReceived(r *snapshot.Receiver) error {
 	return nil
 }
 
-// removeUninstalled removes the snapshots that were received but not installed before an orderly stop. The next start
+// removeUninstalledSnapshots removes the snapshots that were received but not installed before an orderly stop. The next start
 // could not tell them from the files of another copy of the directory. Nothing is lost: this server has acknowledged
 // none of them, and their sender has the data.
-func (d *Disk) removeUninstalled() error {
+func (d *Disk) removeUninstalledSnapshots() error {
 	d.mu.Lock()
 	received := slices.Clone(d.uninstalled)
 	d.mu.Unlock()
 	received = slices.DeleteFunc(received, func(z zxid.Zxid) bool { return !d.supersedesLog(z) })
-	if len(received) == 0 || !d.canStartFromLog() || d.reclaim() != nil {
+	if len(received) == 0 || !d.canStartFromLog() || d.verifyDirOwnership() != nil {
 		return nil
 	}
 	for _, z := range received {
@@ -147,8 +147,8 @@ func (d *Disk) removeUninstalled() error {
 // canStartFromLog reports whether the log and the snapshot that it continues are enough for the next start.
 func (d *Disk) canStartFromLog() bool {
 	base, _ := d.log.Base()
-	return d.Damage().Err == nil && base <= d.currentSnapshot() && !d.installationHasBegun()
+	return d.Damage().Err == nil && base <= d.currentSnapshot() && !d.snapshotInstallHasBegun()
 }
 
-// installationHasBegun reports whether the directory has recorded a configuration that only a received snapshot contains.
-func (d *Disk) installationHasBegun() bool { return !d.log.Continues(d.dir.Meta().Config) }
+// snapshotInstallHasBegun reports whether the directory has recorded a configuration that only a received snapshot contains.
+func (d *Disk) snapshotInstallHasBegun() bool { return !d.log.ContinuesFrom(d.dir.Meta().Config) }

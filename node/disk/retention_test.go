@@ -113,7 +113,7 @@ func TestSnapshotReplacesALogThatHasFilledItsDisk(t *testing.T) {
 		capacity := len(filesOf(t, fsys, "/data/log/")) + 1
 		changesLeft := -1
 		small := vfs.Faulty{Base: fsys, Hook: func(op vfs.Op, file string) error {
-			if op.Changes() && changesLeft > 0 {
+			if op.ModifiesDisk() && changesLeft > 0 {
 				changesLeft--
 			}
 			if changesLeft == 0 {
@@ -129,7 +129,7 @@ func TestSnapshotReplacesALogThatHasFilledItsDisk(t *testing.T) {
 		for err == nil {
 			err = model.write(1)
 		}
-		require.True(t, Lacks(err), err)
+		require.True(t, IsRetryable(err), err)
 
 		changesLeft = cutAt
 		installErr := model.install(5)
@@ -171,7 +171,7 @@ func TestKilledServerStartsBesideAPileOfSnapshots(t *testing.T) {
 func TestStopKeepsASnapshotThatItMayNeed(t *testing.T) {
 	for name, proceed := range map[string]func(*diskModel, zxid.Zxid) error{
 		"the log is trimmed for it": func(model *diskModel, z zxid.Zxid) error { return model.disk.log.TrimThrough(z) },
-		"its members are recorded":  func(model *diskModel, z zxid.Zxid) error { return model.disk.dir.MarkConfig(z) },
+		"its members are recorded":  func(model *diskModel, z zxid.Zxid) error { return model.disk.dir.MarkConfigCommitted(z) },
 		"the log has caught up": func(model *diskModel, _ zxid.Zxid) error {
 			return model.disk.log.Append(model.records[len(model.records)-1:])
 		},
@@ -240,7 +240,7 @@ func TestDamagedSnapshotDisplacesNoGoodOne(t *testing.T) {
 	model, fsys := withSurplusSnapshot(t)
 	files := filesOf(t, fsys, snapshotFiles)
 	truncateFiles(t, fsys, 0, files[1])
-	require.NoError(t, model.disk.removeSurplus())
+	require.NoError(t, model.disk.purgeOldSnapshots())
 	require.Contains(t, filesOf(t, fsys, snapshotFiles), files[0])
 }
 

@@ -35,8 +35,8 @@ const (
 	isOlderCopy     = "this directory is known to be an older copy"
 )
 
-// Lost says which transactions after Saved are lost. lastAt is the time of Last, or "".
-func (l *Loss) Lost(lastAt string) string {
+// Describe says which transactions after Saved are lost. lastAt is the time of Last, or "".
+func (l *Loss) Describe(lastAt string) string {
 	var text string
 	switch {
 	case l.Last == l.Saved && l.Open:
@@ -74,7 +74,7 @@ type DamageError struct {
 }
 
 func (e *DamageError) Error() string {
-	return fmt.Sprintf("the data directory is damaged (readable up to transaction %s; lost: %s): %v", e.Loss.Saved, e.Loss.Lost(""), e.Err)
+	return fmt.Sprintf("the data directory is damaged (readable up to transaction %s; lost: %s): %v", e.Loss.Saved, e.Loss.Describe(""), e.Err)
 }
 
 func (e *DamageError) Unwrap() error { return e.Err }
@@ -84,7 +84,7 @@ var errNoSnapshot = errors.New("no snapshot is readable")
 
 // isDamage reports whether an error of load or of the directory means that files are damaged or missing.
 func isDamage(err error) bool {
-	if vfs.Lacks(err) || errors.Is(err, fs.ErrPermission) {
+	if vfs.IsExhausted(err) || errors.Is(err, fs.ErrPermission) {
 		return false
 	}
 	for _, kind := range []error{wal.ErrCorrupt, wal.ErrMissing, errNoSnapshot, datadir.ErrIdentityLost, datadir.ErrMetaLost} {
@@ -122,7 +122,7 @@ func Salvage(fsys vfs.FS, dir string) (Content, *Loss, error) {
 	if c.Spared != nil {
 		loss.Damage = append(loss.Damage, c.Spared)
 	}
-	if d, err := datadir.Inspect(fsys, dir); err == nil && d.Refusal() != "" {
+	if d, err := datadir.Inspect(fsys, dir); err == nil && d.RefusalReason() != "" {
 		loss.doubt = isOlderCopy
 	}
 	return c, loss, nil
@@ -150,12 +150,12 @@ func salvage(fsys vfs.FS, dir string, cause error) (Content, *Loss, error) {
 		loss.Damage = append(loss.Damage, cause)
 	}
 	if d, err := datadir.Inspect(fsys, dir); err == nil {
-		if last, known := d.Stopped(); known {
-			loss.noteReached(last, 0)
+		if last, known := d.LastCleanStop(); known {
+			loss.noteRecordSeen(last, 0)
 			loss.Open = false
 			loss.doubt = ""
 		}
-		if d.Refusal() != "" {
+		if d.RefusalReason() != "" {
 			loss.doubt = isOlderCopy
 		}
 	}
@@ -173,8 +173,8 @@ func (l *Loss) noteDamageAfter(z, logEnd zxid.Zxid) {
 	}
 }
 
-// noteReached records that the directory once contained the record z, which was ordered at the time ms (0 if unknown).
-func (l *Loss) noteReached(z zxid.Zxid, ms int64) {
+// noteRecordSeen records that the directory once contained the record z, which was ordered at the time ms (0 if unknown).
+func (l *Loss) noteRecordSeen(z zxid.Zxid, ms int64) {
 	if z > l.Last || z == l.Last && ms != 0 {
 		l.Last = z
 		l.LastMs = ms
@@ -192,11 +192,11 @@ func salvageSnapshot(fsys vfs.FS, dir string, loss *Loss) (*replica.State, error
 		if err == nil {
 			return s, nil
 		}
-		if formats.IsUnknown(err) || vfs.Lacks(err) || errors.Is(err, fs.ErrPermission) {
+		if formats.IsUnknown(err) || vfs.IsExhausted(err) || errors.Is(err, fs.ErrPermission) {
 			return nil, err
 		}
 		loss.Damage = append(loss.Damage, err)
-		loss.noteReached(info.Zxid, 0)
+		loss.noteRecordSeen(info.Zxid, 0)
 	}
 	return replica.NewState(), nil
 }
@@ -205,7 +205,7 @@ func salvageSnapshot(fsys vfs.FS, dir string, loss *Loss) (*replica.State, error
 // that segment's base.
 func (c *Content) salvageLog(fsys vfs.FS, dir string, loss *Loss) (logEnd zxid.Zxid, err error) {
 	damage, err := wal.Salvage(fsys, dir, func(r record.Record) error {
-		loss.noteReached(r.Zxid, orderedMs(r))
+		loss.noteRecordSeen(r.Zxid, timestampMs(r))
 		continues := r.Zxid.Follows(c.Zxid) && record.NextChain(c.Chain, r.Zxid, r.Kind, r.Body()) == r.Chain
 		if continues || r.Zxid == c.Zxid {
 			return c.add(r)
@@ -220,13 +220,13 @@ func (c *Content) salvageLog(fsys vfs.FS, dir string, loss *Loss) (logEnd zxid.Z
 	}
 	if last, err := wal.LastRecord(fsys, dir); err == nil { // the newest segment may have no records
 		logEnd = last
-		loss.noteReached(logEnd, 0)
+		loss.noteRecordSeen(logEnd, 0)
 	}
 	loss.Saved = c.Zxid
-	loss.noteReached(c.Zxid, 0)
+	loss.noteRecordSeen(c.Zxid, 0)
 	for _, d := range damage {
 		loss.Damage = append(loss.Damage, d)
-		loss.noteReached(d.After, 0)
+		loss.noteRecordSeen(d.After, 0)
 	}
 	if n := len(damage); n > 0 {
 		loss.noteDamageAfter(damage[n-1].After, logEnd)

@@ -15,8 +15,8 @@ type Scrub struct {
 	d           *Disk
 	full        bool // read all files, and bypass the page cache
 	started     bool
-	snapshots   []*snapshotCheck // those still to be read; the first one may have begun
-	logPosition wal.Place        // how far the log has been read
+	snapshots   []*snapshotCheck  // those still to be read; the first one may have begun
+	logPosition wal.ScrubPosition // how far the log has been read
 }
 
 // ScrubAll begins to read all files.
@@ -38,7 +38,7 @@ func (s *Scrub) Step() (read int64, done bool) {
 	case len(s.snapshots) > 0:
 		read = s.stepSnapshot()
 	case s.full:
-		s.logPosition, read = s.d.log.Check(s.logPosition, scrubBytes)
+		s.logPosition, read = s.d.log.Scrub(s.logPosition, scrubBytes)
 		done = read == 0
 	default:
 		done = true
@@ -52,12 +52,12 @@ func (s *Scrub) begin() {
 	d.checkDir()
 	newest := d.NewestSnapshot()
 	if newest != 0 {
-		s.snapshots = append(s.snapshots, d.checkOnDisk(newest)) // even if the file is missing
+		s.snapshots = append(s.snapshots, d.newSnapshotCheck(newest)) // even if the file is missing
 	}
 	names, _ := d.opt.FS.List(d.dir.SnapDir()) // after an error, the next scrub tries again
 	for _, name := range names {
 		if z, ok := snapshot.ParseName(name); ok && z != newest && z != 0 {
-			s.snapshots = append(s.snapshots, d.checkOnDisk(z))
+			s.snapshots = append(s.snapshots, d.newSnapshotCheck(z))
 		}
 	}
 }
@@ -88,7 +88,7 @@ type snapshotCheck struct {
 	err    error // why it has not passed
 }
 
-func (d *Disk) checkOnDisk(z zxid.Zxid) *snapshotCheck {
+func (d *Disk) newSnapshotCheck(z zxid.Zxid) *snapshotCheck {
 	return &snapshotCheck{d: d, zxid: z, skipCache: true}
 }
 
@@ -103,13 +103,13 @@ func (c *snapshotCheck) step() (read int64, done bool) {
 		_, err = c.d.opt.FS.Stat(c.path())
 	}
 	if err == nil {
-		read, err = c.open.Skip(scrubBytes)
+		read, err = c.open.VerifyChecksums(scrubBytes)
 	}
 	if err == nil && read > 0 {
 		return read, false
 	}
 	c.passed, c.err = err == nil, err
-	c.d.noteDamage(c.zxid, err)
+	c.d.markSnapshotDamaged(c.zxid, err)
 	c.close()
 	return read, true
 }
@@ -117,7 +117,7 @@ func (c *snapshotCheck) step() (read int64, done bool) {
 func (c *snapshotCheck) begin() (err error) {
 	d := c.d
 	if c.skipCache {
-		if err := evict(d.opt.FS, c.path()); err != nil {
+		if err := evictFromPageCache(d.opt.FS, c.path()); err != nil {
 			return err
 		}
 	}
@@ -132,13 +132,13 @@ func (c *snapshotCheck) close() {
 	}
 }
 
-// evict drops a whole file from the page cache.
-func evict(fsys vfs.FS, name string) error {
+// evictFromPageCache drops a whole file from the page cache.
+func evictFromPageCache(fsys vfs.FS, name string) error {
 	f, err := fsys.Open(name)
 	if err != nil {
 		return err
 	}
 	size, err := f.Size()
-	vfs.Evict(f, 0, size)
+	vfs.EvictFromPageCache(f, 0, size)
 	return errors.Join(err, f.Close())
 }

@@ -26,11 +26,11 @@ func TestSnapshotWaitsForLog(t *testing.T) {
 	}
 	model.apply()
 	s := model.disk.BeginSnapshot(model.state)
-	defer s.Release()
+	defer s.ReleaseImage()
 	write := func(times int) (done bool) {
 		for range times {
-			if !s.Taken() {
-				s.Take()
+			if !s.ImageComplete() {
+				s.CopyNextChunk()
 			}
 			if done, err = s.Write(); done || err != nil {
 				return done
@@ -69,13 +69,13 @@ func TestSnapshotOfChangedTree(t *testing.T) {
 		model.state.Tree.Apply(model.state.Tree.LastApplied()+1, &set, nil, nil, &tree.Result{})
 	}
 	for done := false; !done; {
-		if !s.Taken() {
-			s.Take()
+		if !s.ImageComplete() {
+			s.CopyNextChunk()
 		}
 		done, err = s.Write()
 		require.NoError(t, err)
 	}
-	s.Release()
+	s.ReleaseImage()
 	found, err := ReadState(fsys, "/data/snap", snapshot.Name(at), tree.OneByOne)
 	if err != nil || found.Tree.NodeCount() != want || !slices.Equal(found.Spans, model.state.Spans) {
 		t.Errorf("got %v with an error of %v, want the %d znodes of before and the epochs %v", found, err, want, model.state.Spans)
@@ -92,12 +92,12 @@ func TestSaveGivesUp(t *testing.T) {
 	require.NoError(t, model.write(20*imageNodes))
 	model.apply()
 	steps := 0
-	complete, err := model.disk.Save(model.state, func() bool { steps++; return steps > 5 })
+	complete, err := model.disk.WriteSnapshot(model.state, func() bool { steps++; return steps > 5 })
 	remaining, _ := fsys.List("/data/snap")
 	if complete || err != nil || len(remaining) > 0 {
 		t.Errorf("got %v, %v and the files %v", complete, err, remaining)
 	}
-	if complete, err = model.disk.Save(model.state, func() bool { return false }); !complete || err != nil || model.disk.NewestSnapshot() != model.state.Zxid {
+	if complete, err = model.disk.WriteSnapshot(model.state, func() bool { return false }); !complete || err != nil || model.disk.NewestSnapshot() != model.state.Zxid {
 		t.Errorf("another attempt: %v, %v", complete, err)
 	}
 }

@@ -14,12 +14,12 @@ import (
 
 // This file measures the server's usable space, and frees the files that hold nothing it needs.
 
-// Room returns the limits that follow from the size of the disk.
-func (d *Disk) Room() *diskspace.Gauge { return d.gauge }
+// SpaceGauge returns the limits that follow from the size of the disk.
+func (d *Disk) SpaceGauge() *diskspace.Gauge { return d.gauge }
 
-// MeasureRoom gives Room a new reading. It may block, so no step may call it.
-func (d *Disk) MeasureRoom() {
-	space := d.opt.Room.Space
+// MeasureFreeSpace gives Room a new reading. It may block, so no step may call it.
+func (d *Disk) MeasureFreeSpace() {
+	space := d.opt.DiskSpace.Space
 	if space == nil {
 		return
 	}
@@ -27,12 +27,12 @@ func (d *Disk) MeasureRoom() {
 	reading := diskspace.Reading{
 		Snapshots:     space(snapshots),
 		Log:           space(log),
-		SnapshotBytes: d.bytesOf(snapshots, hasPrefix("snapshot.", "receive.")) + d.readers.removedBytes(),
+		SnapshotBytes: d.bytesOf(snapshots, hasPrefix("snapshot.", "receive.")) + d.readers.unlinkedBytes(),
 		LogBytes:      d.bytesOf(log, hasPrefix("log.", "spare.")),
 	}
 	if d.Damage().Err == nil {
 		reading.ReusableSnapshotBytes = reading.SnapshotBytes - d.bytesOf(snapshots, hasPrefix(snapshot.Name(d.currentSnapshot())))
-		reading.ReusableLogBytes = d.outdatedLogBytes() + d.bytesOf(log, hasPrefix("spare."))
+		reading.ReusableLogBytes = d.purgeableLogBytes() + d.bytesOf(log, hasPrefix("spare."))
 	}
 	d.gauge.Record(reading)
 }
@@ -56,24 +56,24 @@ func (d *Disk) bytesOf(dir string, chosen func(name string) bool) (sum int64) {
 	return sum
 }
 
-// outdatedBesideSnapshots returns how much space removals can free on the disk of the snapshots.
-func (d *Disk) outdatedBesideSnapshots() int64 {
+// purgeableBytesOnSnapshotDisk returns how much space removals can free on the disk of the snapshots.
+func (d *Disk) purgeableBytesOnSnapshotDisk() int64 {
 	current := d.currentSnapshot()
-	sum := d.readers.removedBytes() + d.bytesOf(d.dir.SnapDir(), func(name string) bool {
+	sum := d.readers.unlinkedBytes() + d.bytesOf(d.dir.SnapDir(), func(name string) bool {
 		z, ok := snapshot.ParseName(name)
 		return ok && z < current
 	})
 	if d.gauge.SharesDisk() {
-		sum += d.outdatedLogBytes()
+		sum += d.purgeableLogBytes()
 	}
 	return sum
 }
 
-// outdatedLogBytes returns the size of the segments that the newest snapshot covers.
-func (d *Disk) outdatedLogBytes() int64 {
+// purgeableLogBytes returns the size of the segments that the newest snapshot covers.
+func (d *Disk) purgeableLogBytes() int64 {
 	var firstNeeded zxid.Zxid
 	current := d.currentSnapshot()
-	bases, _ := wal.Bases(d.opt.FS, d.dir.LogDir()) // after an error, no segment counts
+	bases, _ := wal.SegmentBaseZxids(d.opt.FS, d.dir.LogDir()) // after an error, no segment counts
 	for _, base := range bases {
 		if base <= current {
 			firstNeeded = base
@@ -85,24 +85,24 @@ func (d *Disk) outdatedLogBytes() int64 {
 	})
 }
 
-// noteSnapshotSize tells Room about a new newest snapshot.
-func (d *Disk) noteSnapshotSize(z zxid.Zxid, treeBytes int64) {
+// reportSnapshotSize tells Room about a new newest snapshot.
+func (d *Disk) reportSnapshotSize(z zxid.Zxid, treeBytes int64) {
 	if size, err := d.opt.FS.Stat(path.Join(d.dir.SnapDir(), snapshot.Name(z))); err == nil {
 		d.gauge.NoteSnapshot(size, treeBytes)
 	}
 }
 
-// CanReceive tries whether the disk has space for a snapshot of this size from another server. It leaves no file.
-func (d *Disk) CanReceive(size int64) error {
-	r, err := d.Receive(0, size) // no real transfer uses the name of zxid 0
+// CheckSpaceForSnapshot tries whether the disk has space for a snapshot of this size from another server. It leaves no file.
+func (d *Disk) CheckSpaceForSnapshot(size int64) error {
+	r, err := d.ReceiveSnapshot(0, size) // no real transfer uses the name of zxid 0
 	if err != nil {
 		return err
 	}
 	return r.Abort()
 }
 
-// DropSpare frees the space of one file that a start would not use, and reports whether there was one: a log file that only waits
+// RemoveOneUnusedFile frees the space of one file that a start would not use, and reports whether there was one: a log file that only waits
 // for reuse, or else a removed snapshot that is still being read. Only the writer may call it, and only if the disk lacks space.
-func (d *Disk) DropSpare() bool {
-	return d.gauge.Protects() && d.log.DropSpare() || d.readers.closeRemoved()
+func (d *Disk) RemoveOneUnusedFile() bool {
+	return d.gauge.ProtectionEnabled() && d.log.RemoveSpareSegment() || d.readers.closeOneUnlinked()
 }

@@ -15,8 +15,8 @@ import (
 func watching(fsys vfs.FS, mem *vfs.Memory) Options {
 	o := options(fsys)
 	o.SnapshotsKept = 4
-	o.Room.Space = func(string) diskspace.Space {
-		return diskspace.Space{Free: mem.Capacity() - mem.Used(), Size: mem.Capacity()}
+	o.DiskSpace.Space = func(string) diskspace.Space {
+		return diskspace.Space{Free: mem.Capacity() - mem.UsedBytes(), Size: mem.Capacity()}
 	}
 	return o
 }
@@ -37,10 +37,10 @@ func withThreeSnapshots(t *testing.T) (*diskModel, *vfs.Memory) {
 	return model, fsys
 }
 
-// removeAllOutdated calls MakeRoom until it removes nothing.
+// removeAllOutdated calls FreeSpace until it removes nothing.
 func (model *diskModel) removeAllOutdated() (removals int, err error) {
 	for ; ; removals++ {
-		if _, removed, err := model.disk.MakeRoom(); !removed || err != nil {
+		if _, removed, err := model.disk.FreeSpace(); !removed || err != nil {
 			return removals, err
 		}
 	}
@@ -55,7 +55,7 @@ func TestMakeRoomRemovesTheOldestFilesOneAtATime(t *testing.T) {
 	all := filesOf(t, fsys, snapshotFiles)
 	for i := range all {
 		logBefore := filesOf(t, fsys, segments)
-		_, removed, err := model.disk.MakeRoom()
+		_, removed, err := model.disk.FreeSpace()
 		require.NoError(t, err)
 		require.True(t, removed)
 		require.Equal(t, all[i:], filesOf(t, fsys, snapshotFiles))
@@ -81,8 +81,8 @@ func TestMakeRoomReadsTheRemainingSnapshotAgain(t *testing.T) {
 	model.expectReopens(t, fsys)
 }
 
-// staleCache is a file system whose page cache has a good copy of a file that is damaged on the disk. vfs.Evict does nothing in
-// memory, so a file counts as evicted once it was opened and closed without a read.
+// staleCache is a file system whose page cache has a good copy of a file that is damaged on the disk. vfs.EvictFromPageCache does
+// nothing in memory, so a file counts as evicted once it was opened and closed without a read.
 type staleCache struct {
 	*vfs.Memory
 	name string
@@ -148,17 +148,17 @@ func TestMakeRoomRemovesNothing(t *testing.T) {
 		},
 		"if an operator has chosen the limit of the tree": func(model *diskModel, _ *vfs.Memory) {
 			model.disk.gauge = diskspace.New(diskspace.Options{Unlimited: true}, 4096, 4)
-			model.disk.MeasureRoom()
+			model.disk.MeasureFreeSpace()
 		},
 		"if the disk does not say its size": func(model *diskModel, _ *vfs.Memory) { model.disk.gauge.Record(diskspace.Reading{}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			model, fsys := withThreeSnapshots(t)
 			prepare(model, fsys)
-			before := fsys.Used()
+			before := fsys.UsedBytes()
 			_, err := model.removeAllOutdated()
 			require.NoError(t, err)
-			require.Equal(t, before, fsys.Used())
+			require.Equal(t, before, fsys.UsedBytes())
 			require.Len(t, filesOf(t, fsys, snapshotFiles), 3)
 		})
 	}
@@ -193,21 +193,21 @@ func killOnAFullDisk(t *testing.T, fsys *vfs.Memory) {
 		require.NoError(t, fsys.Remove(spare))
 	}
 	require.NoError(t, fsys.SyncDir("/data/log"))
-	fsys.SetCapacity(fsys.Used())
+	fsys.SetCapacity(fsys.UsedBytes())
 }
 
 func TestStartFreesSpace(t *testing.T) {
 	model, fsys := withThreeSnapshots(t)
 	killOnAFullDisk(t, fsys)
 	chosen := watching(fsys, fsys)
-	chosen.Room.Unlimited = true
+	chosen.DiskSpace.Unlimited = true
 	_, _, _, _, err := Open(chosen)
-	require.True(t, vfs.LacksSpace(err), err)
+	require.True(t, vfs.IsDiskFull(err), err)
 
 	_, _, rec, found, err := Open(watching(fsys, fsys))
 	require.NoError(t, err)
 	require.Equal(t, model.reportedDurable, rec.Last)
-	require.Equal(t, 1, found.MadeRoom)
+	require.Equal(t, 1, found.Removals)
 }
 
 func TestPowerCutWhileAStartFreesSpace(t *testing.T) {
@@ -234,20 +234,20 @@ func TestPowerCutWhileAStartFreesSpace(t *testing.T) {
 
 func TestASnapshotGivesBackItsReservation(t *testing.T) {
 	model, fsys := withThreeSnapshots(t)
-	fsys.SetCapacity(fsys.Used() + 1<<20)
+	fsys.SetCapacity(fsys.UsedBytes() + 1<<20)
 	s := model.disk.BeginSnapshot(model.state)
-	defer s.Release()
-	require.True(t, vfs.LacksSpace(s.Reserve(2<<20)))
-	require.NoError(t, s.Reserve(1<<20))
-	require.Equal(t, fsys.Capacity(), fsys.Used())
+	defer s.ReleaseImage()
+	require.True(t, vfs.IsDiskFull(s.Preallocate(2<<20)))
+	require.NoError(t, s.Preallocate(1<<20))
+	require.Equal(t, fsys.Capacity(), fsys.UsedBytes())
 	for done := false; !done; {
-		if !s.Taken() {
-			s.Take()
+		if !s.ImageComplete() {
+			s.CopyNextChunk()
 		}
 		var err error
 		done, err = s.Write()
 		require.NoError(t, err)
 	}
-	require.Less(t, fsys.Used(), fsys.Capacity()-1<<19)
+	require.Less(t, fsys.UsedBytes(), fsys.Capacity()-1<<19)
 	model.expectReopens(t, fsys)
 }

@@ -15,16 +15,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// UsedError refuses a data directory that has clients' writes from a time when its server ran standalone under another
+// StandaloneDataError refuses a data directory that has clients' writes from a time when its server ran standalone under another
 // server number.
-type UsedError struct {
+type StandaloneDataError struct {
 	Dir    string
 	Znodes int
 	Was    zxid.ServerID // the number under which the server ran alone
 	Is     zxid.ServerID // its number in the node table
 }
 
-func (e *UsedError) Error() string {
+func (e *StandaloneDataError) Error() string {
 	znodes := "1 znode"
 	if e.Znodes != 1 {
 		znodes = fmt.Sprintf("%d znodes", e.Znodes)
@@ -35,17 +35,17 @@ func (e *UsedError) Error() string {
 		e.Dir, znodes, e.Was, e.Is, e.Was, remedy.Procedure)
 }
 
-// checkAlone handles a directory whose server has bootstrapped a cluster on its own, usually because it was started
-// before it had a node table. If no client has written to it, checkAlone sets its content aside, so that the server can
+// checkStandaloneData handles a directory whose server has bootstrapped a cluster on its own, usually because it was started
+// before it had a node table. If no client has written to it, checkStandaloneData sets its content aside, so that the server can
 // join the other servers or bootstrap a cluster with them. If clients have written to it, the server keeps its data,
 // and the others must join it.
-func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside string, err error) {
+func (d *Disk) checkStandaloneData(state *replica.State, rec *zab.Recovered) (setAside string, err error) {
 	owner := d.dir.Identity().Server
-	cfg, configZxid := Newest(rec)
+	cfg, configZxid := NewestConfiguration(rec)
 	alone := cfg != nil && len(cfg.Members) == 1 && cfg.Members[0].ID == owner
 	znodes := 0
 	if alone {
-		znodes = writtenNodes(state, rec)
+		znodes = countWrittenZnodes(state, rec)
 	}
 	// The directory counts as unused only if the members have never changed, so that the configuration is still that of
 	// the bootstrap record. If the cluster once had more members, other servers may still be bound to it. A restored
@@ -62,9 +62,9 @@ func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside st
 			"If the restore had the wrong number, move the directory's content aside, and restore again with this server's settings before you start it",
 			datadir.ErrWrongServer, d.opt.Dir, owner, d.opt.Server)
 	case !unused && znodes > 0:
-		return "", &UsedError{Dir: d.opt.Dir, Znodes: znodes, Was: owner, Is: d.opt.Server}
+		return "", &StandaloneDataError{Dir: d.opt.Dir, Znodes: znodes, Was: owner, Is: d.opt.Server}
 	case !unused:
-		return "", d.dir.WrongServer(d.opt.Server)
+		return "", d.dir.WrongServerError(d.opt.Server)
 	}
 	if err = d.log.Close(); err == nil {
 		setAside, err = d.dir.SetAside()
@@ -73,8 +73,8 @@ func (d *Disk) checkAlone(state *replica.State, rec *zab.Recovered) (setAside st
 	return setAside, errors.Join(err, d.dir.Close())
 }
 
-// Newest returns the last configuration that a server has found, committed or not, and its record; nil for none.
-func Newest(rec *zab.Recovered) (*zab.Configuration, zxid.Zxid) {
+// NewestConfiguration returns the last configuration that a server has found, committed or not, and its record; nil for none.
+func NewestConfiguration(rec *zab.Recovered) (*zab.Configuration, zxid.Zxid) {
 	for _, r := range slices.Backward(rec.Tail) {
 		if r.Kind == record.Transaction || len(r.Body()) == 0 {
 			continue
@@ -86,12 +86,14 @@ func Newest(rec *zab.Recovered) (*zab.Configuration, zxid.Zxid) {
 	return rec.Committed, rec.CommittedAt
 }
 
-// IsUnwritten reports whether a tree has nothing that clients have created or changed.
-func IsUnwritten(state *replica.State) bool { return writtenNodes(state, new(zab.Recovered)) == 0 }
+// HasNoClientWrites reports whether a tree has nothing that clients have created or changed.
+func HasNoClientWrites(state *replica.State) bool {
+	return countWrittenZnodes(state, new(zab.Recovered)) == 0
+}
 
-// writtenNodes returns how many znodes clients have created or changed, as far as that is known after a crash.
-func writtenNodes(state *replica.State, rec *zab.Recovered) int {
-	n := ClientNodes(state.Tree)
+// countWrittenZnodes returns how many znodes clients have created or changed, as far as that is known after a crash.
+func countWrittenZnodes(state *replica.State, rec *zab.Recovered) int {
+	n := CountClientZnodes(state.Tree)
 	if n > 0 {
 		return n
 	}
@@ -103,7 +105,7 @@ func writtenNodes(state *replica.State, rec *zab.Recovered) int {
 	// The log of a server that was killed may not say that its last transactions are committed, but the only voter has
 	// committed them.
 	for _, r := range rec.Tail {
-		if r.Kind != record.Transaction || lineage.IDIn(r) != 0 {
+		if r.Kind != record.Transaction || lineage.EpochIDOf(r) != 0 {
 			continue
 		}
 		switch tree.TransactionOp(r.Body()) {
@@ -115,9 +117,9 @@ func writtenNodes(state *replica.State, rec *zab.Recovered) int {
 	return n
 }
 
-// ClientNodes returns how many znodes clients have created. It does not count the znodes of an empty tree, the
+// CountClientZnodes returns how many znodes clients have created. It does not count the znodes of an empty tree, the
 // invitations for joining servers, or the list of epochs.
-func ClientNodes(t *tree.Tree) int {
+func CountClientZnodes(t *tree.Tree) int {
 	system := tree.New().NodeCount()
 	for range t.WithPrefix("/zookeeper/config/") {
 		system++

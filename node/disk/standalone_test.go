@@ -80,13 +80,13 @@ func TestEpochIDIsNoWriteOfAClient(t *testing.T) {
 		txn := tree.Transaction{
 			Op:         tree.OpMulti,
 			Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
-			Body:       lineage.Identify(state.Tree, z.Epoch(), 7),
+			Body:       lineage.EpochIDMulti(state.Tree, z.Epoch(), 7),
 		}
 		id := record.View(record.Append(nil, state.Chain, z, record.Transaction, tree.AppendTransaction(nil, &txn)))
-		require.Zero(t, writtenNodes(state, &zab.Recovered{Tail: []record.Record{id}}))
+		require.Zero(t, countWrittenZnodes(state, &zab.Recovered{Tail: []record.Record{id}}))
 		state.Apply(id, nil)
 		require.NotEmpty(t, lineage.Read(state.Tree).IDs)
-		require.Zero(t, writtenNodes(state, &zab.Recovered{}))
+		require.Zero(t, countWrittenZnodes(state, &zab.Recovered{}))
 	}
 }
 
@@ -96,7 +96,7 @@ func TestCrashWhileADirectoryIsSetAside(t *testing.T) {
 		for seed := range uint64(4) {
 			mem, n := foundedAlone(t, 0), 0
 			o := options(vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
-				if n++; op.Changes() && n > at {
+				if n++; op.ModifiesDisk() && n > at {
 					return vfs.ErrPowerCut
 				}
 				return nil

@@ -90,7 +90,7 @@ func TestMarksAreBoundedAndOptional(t *testing.T) {
 func TestStoppedMarkOfARunningServerIsForeign(t *testing.T) {
 	model, fsys := withTenRecords(t)
 	storeLaterSnapshot(t, model, fsys)
-	require.NoError(t, fsys.Remove(model.disk.ownMark()))
+	require.NoError(t, fsys.Remove(model.disk.ownStartMarker()))
 	text := []byte("newest snapshot 000000010000000a\n")
 	require.NoError(t, vfs.WriteFile(fsys, "/data/starts/0000000000000001.ff", text))
 	content, err := Read(fsys, "/data", false)

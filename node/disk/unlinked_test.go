@@ -22,7 +22,7 @@ func serverInRealDirectory(t *testing.T) (*diskModel, Options) {
 	var err error
 	model.disk, _, _, _, err = Open(o)
 	require.NoError(t, err)
-	require.NoError(t, errors.Join(model.persistPromise(1), model.write(2), model.write(1), model.write(1), model.disk.Headroom()))
+	require.NoError(t, errors.Join(model.persistPromise(1), model.write(2), model.write(1), model.write(1), model.disk.PreallocateNextSegment()))
 	return model, o
 }
 
@@ -74,8 +74,8 @@ func TestEmptiedDirectoryStaysEmpty(t *testing.T) {
 	model, o := serverInRealDirectory(t)
 	require.NoError(t, errors.Join(os.RemoveAll(o.Dir), os.Mkdir(o.Dir, 0o700)))
 	model.disk.ScrubAll().Step()
-	model.disk.AskTrim()
-	_, _, repairErr := model.disk.TrimIfAsked()
+	model.disk.RequestPurge()
+	_, _, repairErr := model.disk.PurgeIfRequested()
 	for _, err := range []error{repairErr, model.write(1), model.persistPromise(2)} {
 		if !errors.Is(err, datadir.ErrEmptied) {
 			t.Errorf("got %v, want %v", err, datadir.ErrEmptied)

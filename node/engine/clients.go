@@ -20,27 +20,27 @@ type Clients interface {
 	// SetMode changes which clients are served. If the argument 'gracefully' is set, connections deliver their pending
 	// replies before they close.
 	SetMode(mode state.Mode, gracefully bool)
-	// Relieve sheds load: it closes some connections, because the machine has run out of file descriptors or memory. It
+	// ShedLoad sheds load: it closes some connections, because the machine has run out of file descriptors or memory. It
 	// returns how many it closed.
-	Relieve() int
-	// Sweep is called periodically. It returns the sessions whose clients were active.
-	Sweep(every time.Duration) []uint64
+	ShedLoad() int
+	// SweepTimeouts is called periodically. It returns the sessions whose clients were active.
+	SweepTimeouts(every time.Duration) []uint64
 
 	replica.Waiters
-	// Hold makes the clients wait for a leader, until SetMode.
-	Hold()
-	// LimitHold disconnects the waiting clients that should try another server. The argument 'isolated' is how long
+	// HoldUntilLeader makes the clients wait for a leader, until SetMode.
+	HoldUntilLeader()
+	// DisconnectOverdueHeldClients disconnects the waiting clients that should try another server. The argument 'isolated' is how long
 	// other servers may have been serving clients, and 'alone' is set if this server has no contact with a quorum.
-	LimitHold(isolated time.Duration, alone bool)
-	// TurnAway refuses new clients from now on. The loop calls the returned function at every tick. That function
+	DisconnectOverdueHeldClients(isolated time.Duration, alone bool)
+	// StopAccepting refuses new clients from now on. The loop calls the returned function at every tick. That function
 	// disconnects the remaining clients after their last replies, and returns how many clients are still connected, and
 	// how many were disconnected without the reply to a write.
-	TurnAway() (disconnectClients func() (left, inDoubt int))
-	// Expired logs an expiry.
-	Expired(x *tree.Expiry)
-	// EndLeases disconnects clients whose sessions could soon expire without this server's knowledge. The argument is
+	StopAccepting() (disconnectClients func() (left, inDoubt int))
+	// LogExpiry logs an expiry.
+	LogExpiry(x *tree.Expiry)
+	// DisconnectExpiringLeases disconnects clients whose sessions could soon expire without this server's knowledge. The argument is
 	// the time until the next call.
-	EndLeases(interval time.Duration)
+	DisconnectExpiringLeases(interval time.Duration)
 	// ReadIndexConfirmed reports that a leader has granted the read indexes up to this round. Leases need only the
 	// grant, and not the records up to the index.
 	ReadIndexConfirmed(round uint64)

@@ -25,13 +25,13 @@ func endpointOf(h *peer.Hello) roster.Endpoint {
 	if h.Dialled {
 		return roster.Endpoint{Dialled: true, Server: h.Server}
 	}
-	return roster.Endpoint{Host: h.OtherEnd()}
+	return roster.Endpoint{Host: h.DescribePeer()}
 }
 
-// noteFailure tells the roster about a connection that has failed, and logs the failure unless the roster says that it
+// reportPeerFailure tells the roster about a connection that has failed, and logs the failure unless the roster says that it
 // is normal or was already logged.
-func (e *Engine) noteFailure(h *peer.Hello) {
-	message, normal := classify(h.Refused)
+func (e *Engine) reportPeerFailure(h *peer.Hello) {
+	message, normal := classifyPeerError(h.Refused)
 	failure := roster.Failure{Text: h.Refused.Error(), Normal: normal, Code: refusal.CodeFor(h.Refused, uint32(e.opt.Self.ID))}
 	failure.Refusal = errors.Is(h.Refused, peer.ErrHello) || errors.Is(h.Refused, peerlogin.ErrLogin)
 	_, isEncryption := errors.AsType[*peer.EncryptionError](h.Refused)
@@ -44,7 +44,7 @@ func (e *Engine) noteFailure(h *peer.Hello) {
 		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")
 	}
 	var report bool
-	e.members.roster.use(func(r *roster.Roster) { report = r.Failed(endpointOf(h), failure) })
+	e.members.roster.use(func(r *roster.Roster) { report = r.NoteConnectFailure(endpointOf(h), failure) })
 	if !report {
 		return
 	}
@@ -55,8 +55,8 @@ func (e *Engine) noteFailure(h *peer.Hello) {
 	log.Msg(message)
 }
 
-// classify returns the log's message for a failed connection, and how many such failures in a row are normal.
-func classify(err error) (message string, normal int) {
+// classifyPeerError returns the log's message for a failed connection, and how many such failures in a row are normal.
+func classifyPeerError(err error) (message string, normal int) {
 	if encryption, ok := errors.AsType[*peer.EncryptionError](err); ok {
 		if encryption.Unsure {
 			normal = uncertainFailuresUnlogged
@@ -84,20 +84,20 @@ func isFailedLogin(err error) bool {
 	return errors.Is(err, peerlogin.ErrRefused) || errors.Is(err, peerlogin.ErrNotConfigured)
 }
 
-// problemWith says why this server cannot connect to another one; "" if it knows no reason.
-func (e *Engine) problemWith(id zxid.ServerID) (why string) {
-	e.members.roster.use(func(r *roster.Roster) { why = r.Problem(id) })
+// connectionProblem says why this server cannot connect to another one; "" if it knows no reason.
+func (e *Engine) connectionProblem(id zxid.ServerID) (why string) {
+	e.members.roster.use(func(r *roster.Roster) { why = r.ConnectionProblem(id) })
 	return why
 }
 
-// Why returns the reason for the last election decision or role change, in words, and why other servers cannot
+// RoleReason returns the reason for the last election decision or role change, in words, and why other servers cannot
 // be reached. Only the event loop may call it.
-func (e *Engine) Why() string {
+func (e *Engine) RoleReason() string {
 	core := e.replica.Core()
-	if e.Removed() {
+	if e.WasRemoved() {
 		return refusal.NotAMember.Words(uint32(e.opt.Self.ID))
 	}
-	if why := cmp.Or(e.whyReplaced(), e.whyOutdated()); why != "" {
+	if why := cmp.Or(e.whyReplaced(), e.whyTableIsOutdated()); why != "" {
 		return why
 	}
 	if lost := core.LostVotes(); lost != "" {
@@ -109,30 +109,30 @@ func (e *Engine) Why() string {
 	// Prefer the problem with the leader. Problems with other servers may date from when those servers led.
 	leader, _ := core.Leader()
 	var problem string
-	e.members.roster.use(func(r *roster.Roster) { problem = cmp.Or(r.Problem(leader), r.AnyProblem()) })
+	e.members.roster.use(func(r *roster.Roster) { problem = cmp.Or(r.ConnectionProblem(leader), r.AnyConnectionProblem()) })
 	// This engine belongs to a command, such as a backup, and not to a server. Leave out e.why, which could wrongly
 	// describe an unreachable cluster as a new one.
-	if e.opt.Self.ID >= roster.HelperNumbers {
+	if e.opt.Self.ID >= roster.FirstTransientID {
 		return problem
 	}
-	refusing := e.whyRefusing()
+	refusing := e.whyRefusingClients()
 	if core.Configuration().AwaitsVoters() && core.Serving() {
 		return joinReasons(refusing, e.whyAwaitingVoters(), problem)
 	}
 	if refusing != "" && core.Serving() {
 		return refusing
 	}
-	return joinReasons(refusing, e.why, e.whyNotCalling(), problem)
+	return joinReasons(refusing, e.why, e.whyNotDialingMembers(), problem)
 }
 
-// Refusal returns why the cluster gives this server no data, if Why has such a reason. Only the event loop may call it.
-func (e *Engine) Refusal() (code refusal.Code) {
-	if e.Removed() {
+// RefusalCode returns why the cluster gives this server no data, if Why has such a reason. Only the event loop may call it.
+func (e *Engine) RefusalCode() (code refusal.Code) {
+	if e.WasRemoved() {
 		return refusal.NotAMember
 	}
 	if !e.replica.Core().Serving() {
 		leader, _ := e.replica.Core().Leader()
-		e.members.roster.use(func(r *roster.Roster) { code = r.Refusal(leader) })
+		e.members.roster.use(func(r *roster.Roster) { code = r.RefusalCode(leader) })
 	}
 	return code
 }

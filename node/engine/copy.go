@@ -16,9 +16,9 @@ import (
 
 // Any goroutine that holds no lock may call the methods of this file (design note "Backups pull pieces").
 
-// BackupInvitation returns the invitation of the token with which a session has made this proof; "" for a wrong proof.
-func (e *Engine) BackupInvitation(session uint64, proof []byte) string {
-	return roster.ProvenForSession(session, proof)
+// BackupInvitationPath returns the invitation of the token with which a session has made this proof; "" for a wrong proof.
+func (e *Engine) BackupInvitationPath(session uint64, proof []byte) string {
+	return roster.VerifySessionProof(session, proof)
 }
 
 // AdmitsBackup reports whether the token with this invitation may copy the data. That is the token of SetBackupToken, or of a
@@ -32,8 +32,8 @@ func (e *Engine) AdmitsBackup(invitation string) bool {
 	return e.state.Current().Tree.IsEphemeral(invitation)
 }
 
-// Copy answers a wire.OpCopy from the disk. An error is a wire.ErrorCode if it is meant for the client.
-func (e *Engine) Copy(q *wire.CopyRequest) (res wire.CopyResponse, err error) {
+// ServeCopyRequest answers a wire.OpCopy from the disk. An error is a wire.ErrorCode if it is meant for the client.
+func (e *Engine) ServeCopyRequest(q *wire.CopyRequest) (res wire.CopyResponse, err error) {
 	e.state.RLock()
 	s := e.state.Current()
 	applied := history{wal.Position{Zxid: s.Zxid, Chain: s.Chain}, slices.Clone(s.Spans)}

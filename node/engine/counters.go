@@ -7,22 +7,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/latency"
 )
 
-// LongSync is a time that a healthy disk seldom needs for a sync. The histogram of syncs has no bound near it.
-const LongSync = 100 * time.Millisecond
+// LongFsync is a time that a healthy disk seldom needs for an fsync. The histogram of fsyncs has no bound near it.
+const LongFsync = 100 * time.Millisecond
 
 // Counters hold the engine's statistics.
 type Counters struct {
 	// Elections counts how often this server began to look for a leader. Diffs and Snaps count how often it synchronized a
 	// follower with records, and with a snapshot.
 	Elections, Diffs, Snaps atomic.Uint64
-	Sync, Snapshot          latency.Meter   // how long it took to sync the log, and to write a snapshot
+	Fsync, Snapshot         latency.Meter   // how long it took to fsync the log, and to write a snapshot
 	Pauses                  latency.Meter   // pauses of the event loop that were longer than clock.PauseMax
-	SlowSyncs               atomic.Uint64   // syncs that took at least slowSync
-	LongSyncs               atomic.Uint64   // syncs that took more than LongSync
+	SlowFsyncs              atomic.Uint64   // fsyncs that took at least slowFsync
+	LongFsyncs              atomic.Uint64   // fsyncs that took more than LongFsync
 	Applied                 atomic.Uint64   // records that were applied
 	Received                atomic.Uint64   // records that were received from a leader
 	Learned                 atomic.Uint64   // records that were applied while another server led
-	Batches                 latency.Numbers // records that one sync covered
+	Batches                 latency.Numbers // records that one fsync covered
 	Expired                 atomic.Uint64   // sessions that this server expired
 	Scrubs                  atomic.Uint64   // complete checks of all stored files for damage
 	Proposals               Proposals

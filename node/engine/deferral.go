@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// While a server syncs a batch, new writes cannot join that batch, but only the next one
+// While a server fsyncs a batch, new writes cannot join that batch, but only the next one
 // (design note "Waiting writes form the next batch"). So they do not wake the event loop, but wait for its next step. A
 // follower then forwards them in one frame, together with its acknowledgement.
 
@@ -25,15 +25,15 @@ type logProgress struct {
 	diskWait                 time.Duration // how long the disk has had work without completing any
 }
 
-// defersWrites reports whether new writes may wait for the end of this server's sync. They never wait if the disk is
+// defersWrites reports whether new writes may wait for the end of this server's fsync. They never wait if the disk is
 // slow, or if the cluster has already committed records that this disk does not have.
 func (p logProgress) defersWrites() bool {
 	return p.last >= p.durable+deferringRecordsMin && p.durable >= p.committed && p.diskWait < TickEvery
 }
 
-// updateDeferral decides whether new writes wake the event loop. It returns true if deferred writes are waiting that
+// updateWriteBatching decides whether new writes wake the event loop. It returns true if deferred writes are waiting that
 // must now be handled.
-func (e *Engine) updateDeferral() (overdue bool) {
+func (e *Engine) updateWriteBatching() (overdue bool) {
 	core := e.replica.Core()
 	progress := logProgress{
 		last:      core.Last(),

@@ -15,21 +15,21 @@ type divergence struct {
 	reminder reminder               // only the event loop uses it
 }
 
-// lacksApplied reports whether a received state lacks writes that this server has applied. The core
+// snapshotLacksAppliedWrites reports whether a received state lacks writes that this server has applied. The core
 // compares only epoch vectors. It would also refuse a snapshot too late: once that is stored, the
 // directory has the files of two histories, which neither a start nor 'backup verify' accepts.
-func (e *Engine) lacksApplied(received *replica.State) bool {
+func (e *Engine) snapshotLacksAppliedWrites(received *replica.State) bool {
 	e.state.RLock()
 	defer e.state.RUnlock()
 	own := e.state.Current()
-	return record.Lacks(received.Spans, own.Spans) || received.History().Contains(own.History().LastIdentified()) == lineage.No
+	return record.Lacks(received.Spans, own.Spans) || received.History().Contains(own.History().LastWithEpochID()) == lineage.No
 }
 
-// noteDivergence publishes the core's evidence, and logs it once a minute.
-func (e *Engine) noteDivergence() {
+// reportDivergence publishes the core's evidence, and logs it once a minute.
+func (e *Engine) reportDivergence() {
 	d := &e.divergence
 	evidence := e.replica.Core().Divergence()
-	remind := d.reminder.due(evidence != "", e.lastTick)
+	remind := d.reminder.shouldLog(evidence != "", e.lastTick)
 	if evidence == "" {
 		d.evidence.Store(nil)
 		return

@@ -30,7 +30,7 @@ func TestSnapshotWithoutCommittedWritesIsNotStored(t *testing.T) {
 			other.Tree.Apply(zxid.New(applied.Epoch(), 1), &tree.Transaction{
 				Op:         tree.OpMulti,
 				Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
-				Body:       lineage.Identify(other.Tree, applied.Epoch(), 7),
+				Body:       lineage.EpochIDMulti(other.Tree, applied.Epoch(), 7),
 			}, nil, nil, &tree.Result{})
 			return other
 		})
@@ -59,7 +59,7 @@ func checkSnapshotIsRefused(t *testing.T, begin func(applied zxid.Zxid) *replica
 
 	const link = 7
 	m.e.SetTransport(&peers{})
-	m.e.Do(func(r *replica.Replica) {
+	m.e.RunInLoop(func(r *replica.Replica) {
 		r.Core().Leave("another server leads")
 		r.Core().Follow(2)
 		r.Core().LinkUp(link, 2, zab.Incarnation{2})
@@ -71,10 +71,10 @@ func checkSnapshotIsRefused(t *testing.T, begin func(applied zxid.Zxid) *replica
 	_, err = sink.Write(raw)
 	require.NoError(t, err)
 	require.NoError(t, sink.Finish())
-	m.e.Post(m.e.noteDivergence)
+	m.e.Post(m.e.reportDivergence)
 	m.settle()
 
-	found := m.e.Observations()
+	found := m.e.Problems()
 	require.Len(t, found, 1)
 	require.Equal(t, diagnosis.WritesMissing, found[0].Code)
 	require.Contains(t, found[0].Evidence, "up to "+applied.String())

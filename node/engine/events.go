@@ -7,11 +7,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// noteDecisions logs the decisions of election and broadcast, and acts on them.
-func (e *Engine) noteDecisions(rd *replica.Ready) {
+// logAndHandleEvents logs the decisions of election and broadcast, and acts on them.
+func (e *Engine) logAndHandleEvents(rd *replica.Ready) {
 	for i := range rd.Advice {
 		e.why = rd.Advice[i].Reason
-		e.logAdvice(&rd.Advice[i])
+		e.logElectionResult(&rd.Advice[i])
 	}
 	for i := range rd.Events {
 		e.logEvent(&rd.Events[i])
@@ -20,14 +20,14 @@ func (e *Engine) noteDecisions(rd *replica.Ready) {
 	// A server that tries to lead can learn of a newer configuration from its followers. No record or event announces
 	// that, so compare the configurations.
 	learned := e.replica.Core().Configuration() != e.members.committed
-	if learned || slices.ContainsFunc(rd.Persist, dropsRecords) {
+	if learned || slices.ContainsFunc(rd.Persist, truncatesLog) {
 		e.refreshPeers()
 	}
 }
 
-// dropsRecords reports whether an operation removes records from the end of the log, and so perhaps an uncommitted
+// truncatesLog reports whether an operation removes records from the end of the log, and so perhaps an uncommitted
 // configuration. Installing a snapshot does that too, but already causes the event MembersChanged.
-func dropsRecords(op zab.PersistOp) bool {
+func truncatesLog(op zab.PersistOp) bool {
 	return op.Kind == zab.PersistTruncate
 }
 
@@ -45,9 +45,9 @@ func (e *Engine) handleEvent(event *zab.Event) {
 		e.followingSince = e.host.Now()
 		e.receivedBeforeFollowing = e.Counters.Received.Load()
 	case zab.ServingStarted:
-		e.noteSynchronized()
-		e.noteOwnVote()
-		e.noteLeaderFound()
+		e.observeCatchUpTime()
+		e.checkOwnVote()
+		e.observeElectionTime()
 		if e.replica.Core().IsLeader() {
 			e.Counters.LeadsSince.Store(int64(e.host.Now()))
 		}
@@ -60,7 +60,7 @@ func (e *Engine) handleEvent(event *zab.Event) {
 	case zab.MembersProposed:
 		e.refreshPeers()
 	case zab.MembersChanged:
-		e.noteMembership()
+		e.updateOwnMembership()
 		e.refreshPeers()
 		if e.opt.OnMembers != nil {
 			e.opt.OnMembers()
@@ -69,8 +69,8 @@ func (e *Engine) handleEvent(event *zab.Event) {
 	}
 }
 
-// noteLeaderFound measures how long the search for a leader took.
-func (e *Engine) noteLeaderFound() {
+// observeElectionTime measures how long the search for a leader took.
+func (e *Engine) observeElectionTime() {
 	if e.lookingSince == 0 {
 		return
 	}
@@ -82,8 +82,8 @@ func (e *Engine) noteLeaderFound() {
 	}
 }
 
-// noteSynchronized measures how long this server took to catch up with its leader.
-func (e *Engine) noteSynchronized() {
+// observeCatchUpTime measures how long this server took to catch up with its leader.
+func (e *Engine) observeCatchUpTime() {
 	core := e.replica.Core()
 	if core.IsLeader() || e.followingSince == 0 {
 		return

@@ -28,46 +28,46 @@ type spaceWait struct {
 	snapshot atomic.Bool // a snapshot from another server
 }
 
-// WaitsForSpace reports whether a full disk keeps this server from storing the cluster's data. Any goroutine may call it.
-func (e *Engine) WaitsForSpace() bool { return e.space.records.Load() || e.space.snapshot.Load() }
+// WaitsForDiskSpace reports whether a full disk keeps this server from storing the cluster's data. Any goroutine may call it.
+func (e *Engine) WaitsForDiskSpace() bool { return e.space.records.Load() || e.space.snapshot.Load() }
 
-// onReserveFailed handles an error that keeps the log from getting its next segment. The argument 'blocked' is set if
+// onPreallocateFailed handles an error that keeps the log from getting its next segment. The argument 'blocked' is set if
 // records are already waiting for that segment.
-func (e *Engine) onReserveFailed(err error, blocked bool) {
+func (e *Engine) onPreallocateFailed(err error, blocked bool) {
 	now := e.host.Now()
-	if vfs.LacksSpace(err) && !e.DiskFull() {
+	if vfs.IsDiskFull(err) && !e.DiskFull() {
 		// Start a cleanup now. Normally a cleanup starts only after further records have been logged, and there may be
 		// no space for them.
-		e.disk.AskTrim()
-		e.considerSnapshot()
+		e.disk.RequestPurge()
+		e.snapshotIfDue()
 	}
-	e.health.full.Store(vfs.LacksSpace(err))
-	if e.DiskFull() && e.disk.Room().Protects() {
-		e.considerSnapshot() // no record may be applied any more, and only a snapshot lets the log be removed
+	e.health.full.Store(vfs.IsDiskFull(err))
+	if e.DiskFull() && e.disk.SpaceGauge().ProtectionEnabled() {
+		e.snapshotIfDue() // no record may be applied any more, and only a snapshot lets the log be removed
 	}
-	e.space.records.Store(blocked && vfs.LacksSpace(err))
+	e.space.records.Store(blocked && vfs.IsDiskFull(err))
 	if blocked && e.blockedSince == 0 {
 		e.blockedSince = now
 	}
-	if vfs.Lacks(err) && !vfs.LacksSpace(err) {
+	if vfs.IsExhausted(err) && !vfs.IsDiskFull(err) {
 		e.shedConnections(err)
 		if !blocked || now-e.blockedSince < blockedMax {
 			return // closing the connections may still free a descriptor in time
 		}
 	} else {
-		e.logReserveFailure(err, now)
+		e.logPreallocateFailure(err, now)
 	}
-	e.replica.SetRoom(false)
+	e.replica.SetHasFreeSpace(false)
 }
 
-// logReserveFailure logs why the log cannot get its next file, unless it has just done so.
-func (e *Engine) logReserveFailure(err error, now time.Duration) {
+// logPreallocateFailure logs why the log cannot get its next file, unless it has just done so.
+func (e *Engine) logPreallocateFailure(err error, now time.Duration) {
 	if !e.diskFullLines.AllowAt(now) {
 		return
 	}
 	message := "the log cannot get its next file: correct the data directory, or this server ends when the present file is full"
 	var code diagnosis.Code
-	if vfs.LacksSpace(err) {
+	if vfs.IsDiskFull(err) {
 		code = diagnosis.DiskFull
 		message = "the disk is full; until it has room, this server " +
 			"leads only if most others have no room either, and writes wait when its log is full"
@@ -81,14 +81,14 @@ func (e *Engine) onDiskSpaceFreed() {
 	e.space.records.Store(false)
 	e.health.full.Store(false)
 	e.opt.Log.Info().Msg("there is room for the next log segment again")
-	e.replica.SetRoom(true)
+	e.replica.SetHasFreeSpace(true)
 	e.retrySnapshot()
 }
 
-// Lack handles exhausted resources: it closes some clients' connections if a file or connection could not be opened for a
+// ShedIfExhausted handles exhausted resources: it closes some clients' connections if a file or connection could not be opened for a
 // lack of file descriptors or memory. It returns false if err has another reason. Any goroutine may call it.
-func (e *Engine) Lack(err error) bool {
-	if !vfs.Lacks(err) || vfs.LacksSpace(err) {
+func (e *Engine) ShedIfExhausted(err error) bool {
+	if !vfs.IsExhausted(err) || vfs.IsDiskFull(err) {
 		return false
 	}
 	e.Post(func() { e.shedConnections(err) })
@@ -102,7 +102,7 @@ func (e *Engine) shedConnections(err error) {
 		return
 	}
 	e.lastShedAt = now
-	closed := e.clients.Relieve()
+	closed := e.clients.ShedLoad()
 	e.opt.Log.Error().EmbedObject(diagnosis.FilesLow).Err(err).Int("closed", closed).
 		Msg("the server lacks file descriptors or memory for itself and closes connections of clients; " +
 			"raise the limit of open files (LimitNOFILE, ulimit -n), or set max_connections")

@@ -20,7 +20,7 @@ func TestIdleServerNoticesFreedDiskSpace(t *testing.T) {
 	m := bootMachine(t, fsys, func(o *Options) { o.SnapshotRecords, o.Log = 1<<20, zerolog.New(&log) }, tableRow(1))
 	m.e.SetTransport(&peers{})
 	m.run(3 * time.Second)
-	fsys.SetCapacity(fsys.Used() + 10<<10) // a segment takes 64 KiB
+	fsys.SetCapacity(fsys.UsedBytes() + 10<<10) // a segment takes 64 KiB
 	sent := 0
 	for ; !strings.Contains(log.String(), "the disk is full") && sent < 100_000; sent += 10 {
 		m.create(10)
@@ -42,11 +42,11 @@ func TestFullDiskLosesItsSurplusSnapshots(t *testing.T) {
 	m.run(3 * time.Second)
 	for range 2 {
 		m.set(5, 0)
-		m.e.Post(m.e.needSnapshot)
+		m.e.Post(m.e.requestSnapshot)
 		m.run(time.Second)
 	}
 	require.NoError(t, vfs.WriteFile(fsys, "/data/snap/"+snapshot.Name(zxid.New(1, 1)), make([]byte, 1<<20)))
-	fsys.SetCapacity(fsys.Used())
+	fsys.SetCapacity(fsys.UsedBytes())
 	before := m.replies
 	m.set(30, 10_000)
 	m.run(3 * diskFullRetry)

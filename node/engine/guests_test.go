@@ -64,29 +64,29 @@ func (m *machine) connectGuest(id zxid.ServerID) {
 	inc := zab.Incarnation{1: byte(id), 2: byte(id >> 8), 3: 1}
 	link := zab.LinkID(id)
 	call := peer.Hello{Server: id, Incarnation: inc, Boot: 1 << 20, Progress: 1, Follows: true,
-		Row: fmt.Sprintf("server.%d=guest%d:1:2", id, id)}
+		ServerLine: fmt.Sprintf("server.%d=guest%d:1:2", id, id)}
 	answer := call
 	answer.Follows = false
 	answer.Dialled = true
-	answer.ServerAddress = fmt.Sprintf("guest%d:2", id)
+	answer.ElectionAddress = fmt.Sprintf("guest%d:2", id)
 	for _, h := range []peer.Hello{call, answer} {
-		if _, err := m.e.Greet(&h); err != nil {
+		if _, err := m.e.CheckHello(&h); err != nil {
 			m.t.Fatalf("guest %d: %v", id, err)
 		}
-		m.e.PeerHello(h)
+		m.e.OnPeerHello(h)
 	}
 	m.settle()
 	m.e.ElectionMessage(&election.Message{Kind: election.Heartbeat, From: id, Priority: 1, Heard: []zxid.ServerID{1},
 		Sent: 1, Echo: int64(m.now - 20*time.Millisecond)})
 	m.e.LinkUp(link, id, inc)
-	m.e.Messages(link, []*zab.Message{{Kind: zab.FollowerInfo, Blank: true}})
+	m.e.OnMessages(link, []*zab.Message{{Kind: zab.FollowerInfo, Blank: true}})
 	m.settle()
 	if len(m.e.replica.Core().Followers()) != 1 || m.e.replica.Election().RoundTrip(id) == 0 {
 		m.t.Fatalf("guest %d does not follow, or has no round trip", id)
 	}
-	m.e.Post(func() { m.e.transferEnded(id, io.EOF) })
+	m.e.Post(func() { m.e.onSnapshotTransferEnded(id, io.EOF) })
 	m.e.LinkDown(link, io.EOF)
-	m.e.PeerHello(peer.Hello{Server: id, Dialled: true, Refused: peer.ErrHello})
+	m.e.OnPeerHello(peer.Hello{Server: id, Dialled: true, Refused: peer.ErrHello})
 	m.settle()
 }
 
@@ -101,7 +101,7 @@ func TestGuestsLeaveNothingBehind(t *testing.T) {
 
 	const guests, guestsPerSweep = 2000, 50
 	for i := range zxid.ServerID(guests) {
-		m.connectGuest(roster.HelperNumbers + i)
+		m.connectGuest(roster.FirstTransientID + i)
 		if i == 0 && maps.Equal(countSizes(m.e), before) {
 			t.Fatal("countSizes does not notice a guest")
 		}

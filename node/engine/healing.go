@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/worker"
 )
 
-// healing is the event loop's state of finding and replacing damaged files (rule replace-what-is-damaged).
-type healing struct {
+// repairState is the event loop's state of finding and replacing damaged files (rule replace-what-is-damaged).
+type repairState struct {
 	scrubbing bool          // a scrub, which reads all stored files to find damage, is running
 	scrubAt   time.Duration // when the next scrub is due
 	logged    string        // the damage that was logged last; "" if there is none
@@ -47,11 +47,11 @@ func (r *backoff) failed(now, first, limit time.Duration) {
 // worthLogging reports whether the number of failures is a power of two, so that ever fewer of them are logged.
 func (r *backoff) worthLogging() bool { return r.failures&(r.failures-1) == 0 }
 
-// heal starts a scrub when that is due, and does the next step of replacing what is damaged.
-func (e *Engine) heal() {
+// scrubAndRepair starts a scrub when that is due, and does the next step of replacing what is damaged.
+func (e *Engine) scrubAndRepair() {
 	healing := &e.healing
 	now := e.host.Now()
-	e.considerScrub()
+	e.startScrubIfDue()
 	damage := e.disk.Damage()
 	if damage.Err == nil {
 		if healing.logged != "" {
@@ -75,15 +75,15 @@ func (e *Engine) heal() {
 	if damage.Trim && now >= healing.trimRetry.at {
 		// Count every attempt as a failure. The backoff is reset above once the damage is gone.
 		healing.trimRetry.failed(now, time.Second, time.Minute)
-		e.disk.AskTrim()
+		e.disk.RequestPurge()
 		e.log.wake()
 	}
 	if damage.SnapshotFrom != 0 && e.state.Applied() >= damage.SnapshotFrom {
-		e.needSnapshot()
+		e.requestSnapshot()
 	}
 }
 
-func (e *Engine) considerScrub() {
+func (e *Engine) startScrubIfDue() {
 	healing := &e.healing
 	began := e.host.Now()
 	pause := cmp.Or(e.opt.ScrubPause, scrubPauseMin)
@@ -100,13 +100,13 @@ func (e *Engine) considerScrub() {
 		paced: true,
 		done: func(bytesRead int64) {
 			healing.scrubbing = false
-			healing.scrubAt = e.host.Now() + max(pause, scrubPauseFactor*scrubTime(bytesRead))
+			healing.scrubAt = e.host.Now() + max(pause, scrubPauseFactor*scrubDuration(bytesRead))
 			e.Counters.Scrubs.Add(1)
 		},
 	})
 }
 
-func scrubTime(bytes int64) time.Duration {
+func scrubDuration(bytes int64) time.Duration {
 	return time.Duration(float64(bytes) / scrubRate * float64(time.Second))
 }
 
@@ -131,7 +131,7 @@ func (w *scrubber) Step() worker.Next {
 		w.e.Post(func() { w.done(w.bytesRead) })
 		return worker.Next{State: worker.Done}
 	case w.paced && bytesRead > 0:
-		return worker.Next{State: worker.Parked, At: w.e.host.Now() + min(scrubTime(bytesRead), scrubStepMax)}
+		return worker.Next{State: worker.Parked, At: w.e.host.Now() + min(scrubDuration(bytesRead), scrubStepMax)}
 	}
 	return worker.Next{}
 }
@@ -139,5 +139,5 @@ func (w *scrubber) Step() worker.Next {
 // onUnreadableLog handles a log that cannot be read. Followers that lack applied records get a snapshot from now on.
 func (e *Engine) onUnreadableLog() {
 	e.replica.Core().Rebased(e.state.Applied())
-	e.heal()
+	e.scrubAndRepair()
 }

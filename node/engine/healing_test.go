@@ -116,12 +116,12 @@ func TestDamagedSegmentOutlastsFailingSnapshots(t *testing.T) {
 	if _, err := memory.Stat(file); err != nil || m.e.disk.Damage().Err == nil {
 		t.Fatalf("without a snapshot: %v, damage %v", err, m.e.disk.Damage().Err)
 	}
-	if problem := m.e.Trouble(); !strings.Contains(problem, "damaged") {
+	if problem := m.e.HealthProblem(); !strings.Contains(problem, "damaged") {
 		t.Errorf("the status says %q", problem)
 	}
 	broken = false
 	m.run(3 * scrubPauseMin)
-	if problem := m.e.Trouble(); problem != "" {
+	if problem := m.e.HealthProblem(); problem != "" {
 		t.Errorf("in the end, the status says %q", problem)
 	}
 	checkFiles(t, memory)
@@ -165,7 +165,7 @@ type snapshotTransport struct {
 	files [][]byte
 }
 
-func (p *snapshotTransport) Hears(zxid.ServerID) bool { return true }
+func (p *snapshotTransport) IsConnected(zxid.ServerID) bool { return true }
 
 func (p *snapshotTransport) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, file io.ReaderAt, size int64, done func(error)) {
 	b, _ := io.ReadAll(io.NewSectionReader(file, 0, size))
@@ -291,7 +291,7 @@ func TestScrubIsPaced(t *testing.T) {
 	for range 1000 {
 		m.now = max(m.now, w.Step().At)
 	}
-	if took := m.now - began; w.bytesRead == 0 || took < scrubTime(w.bytesRead)*99/100 {
+	if took := m.now - began; w.bytesRead == 0 || took < scrubDuration(w.bytesRead)*99/100 {
 		t.Errorf("it read %d bytes in %s", w.bytesRead, took)
 	}
 }

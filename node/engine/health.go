@@ -14,9 +14,9 @@ import (
 type health struct {
 	stuckFor   atomic.Int64 // how long the disk has made no progress; 0 unless it is stuck
 	full       atomic.Bool  // the disk has no space for the next file of the log
-	writesWait atomic.Bool  // see Engine.WritesWait
+	writesWait atomic.Bool  // see Engine.CommitsAreStalled
 	damaged    atomic.Bool  // stored data has been damaged for at least repairGrace
-	reapsLate  atomic.Bool  // see Replica.ReapsLate
+	reapsLate  atomic.Bool  // see Replica.ReaperIsBehind
 	tickedAt   atomic.Int64 // the last tick of the event loop; 0 before the first
 	pausedFor  atomic.Int64 // the total length of the process's pauses up to that tick
 
@@ -25,29 +25,29 @@ type health struct {
 	// Only the event loop uses these:
 	lagging            bool          // this server was too far behind its leader at the last tick
 	followersCheckedAt time.Duration // when the followers were last checked
-	memberLog          memberLog
+	memberLog          memberStatusLogger
 }
 
 // followersEvery is how often a leader looks for members that lag or are missing.
 const followersEvery = time.Second
 
-// noteHealth logs changes of the server's health, and publishes them for other goroutines.
-func (e *Engine) noteHealth() {
+// updateHealth logs changes of the server's health, and publishes them for other goroutines.
+func (e *Engine) updateHealth() {
 	e.health.tickedAt.Store(int64(e.lastTick))
-	e.health.reapsLate.Store(e.replica.ReapsLate())
-	e.noteStuckDisk()
-	e.noteWaitingWrites()
-	e.noteOwnLag()
-	e.noteMismatch()
-	e.noteDivergence()
+	e.health.reapsLate.Store(e.replica.ReaperIsBehind())
+	e.checkStuckDisk()
+	e.checkStalledCommits()
+	e.checkReplicationLag()
+	e.handleDigestMismatch()
+	e.reportDivergence()
 	if e.lastTick-e.health.followersCheckedAt >= followersEvery {
 		e.health.followersCheckedAt = e.lastTick
-		e.updateMemberLog()
+		e.logMemberStatusChanges()
 	}
 }
 
-// noteStuckDisk logs when the disk stops completing writes, and when it works again.
-func (e *Engine) noteStuckDisk() {
+// checkStuckDisk logs when the disk stops completing writes, and when it works again.
+func (e *Engine) checkStuckDisk() {
 	var stuckFor time.Duration
 	if core := e.replica.Core(); core.Stuck() {
 		stuckFor = millis(core.DiskWait())
@@ -62,8 +62,8 @@ func (e *Engine) noteStuckDisk() {
 	}
 }
 
-// noteWaitingWrites logs when a leader becomes unable to commit.
-func (e *Engine) noteWaitingWrites() {
+// checkStalledCommits logs when a leader becomes unable to commit.
+func (e *Engine) checkStalledCommits() {
 	waiting := e.replica.Core().WritesWait()
 	wasWaiting := e.health.writesWait.Swap(waiting)
 	if waiting && !wasWaiting {
@@ -71,8 +71,8 @@ func (e *Engine) noteWaitingWrites() {
 	}
 }
 
-// noteOwnLag logs when this server falls too far behind its leader to serve clients.
-func (e *Engine) noteOwnLag() {
+// checkReplicationLag logs when this server falls too far behind its leader to serve clients.
+func (e *Engine) checkReplicationLag() {
 	lagging := e.replica.Core().Lagging()
 	if lagging && !e.health.lagging {
 		e.why = "this server is too far behind its leader; check its disk and its network"
@@ -83,13 +83,13 @@ func (e *Engine) noteOwnLag() {
 
 const writesWait = "writes wait, because too few servers get them on their disks"
 
-// StuckFor returns how long this server's disk has made no progress, or 0 if it is not stuck. Any goroutine may call
+// DiskStuckFor returns how long this server's disk has made no progress, or 0 if it is not stuck. Any goroutine may call
 // it.
-func (e *Engine) StuckFor() time.Duration { return time.Duration(e.health.stuckFor.Load()) }
+func (e *Engine) DiskStuckFor() time.Duration { return time.Duration(e.health.stuckFor.Load()) }
 
-// WritesWait reports whether this server leads, and has waited too long for a quorum to store the next record. Any
+// CommitsAreStalled reports whether this server leads, and has waited too long for a quorum to store the next record. Any
 // goroutine may call it.
-func (e *Engine) WritesWait() bool { return e.health.writesWait.Load() }
+func (e *Engine) CommitsAreStalled() bool { return e.health.writesWait.Load() }
 
 // stallMax is how long the event loop may stand still before the server reports that.
 const stallMax = 2 * time.Second
@@ -102,8 +102,8 @@ func (e *Engine) stalledFor() time.Duration {
 	return e.host.Now() - time.Duration(at)
 }
 
-// notePause handles a gap between two ticks in which the process did not run.
-func (e *Engine) notePause(gap time.Duration) {
+// handleProcessPause handles a gap between two ticks in which the process did not run.
+func (e *Engine) handleProcessPause(gap time.Duration) {
 	e.health.pausedFor.Add(int64(gap))
 	e.Counters.Pauses.Observe(gap)
 	e.opt.Log.Warn().EmbedObject(diagnosis.Pauses).Dur("ms", gap).
@@ -113,9 +113,9 @@ func (e *Engine) notePause(gap time.Duration) {
 // pauseMin is the gap between two ticks from which the process counts as paused.
 const pauseMin = time.Duration(clock.PauseMax) * time.Millisecond
 
-// totalPause returns the length of all pauses until now, so that a worker does not blame them on the disk. That includes a
+// totalProcessPause returns the length of all pauses until now, so that a worker does not blame them on the disk. That includes a
 // pause which the event loop has not noticed yet. Any goroutine may call it.
-func (e *Engine) totalPause(now time.Duration) time.Duration {
+func (e *Engine) totalProcessPause(now time.Duration) time.Duration {
 	// Load tickedAt before pausedFor, so that a tick between the two loads cannot hide a pause.
 	tickedAt := time.Duration(e.health.tickedAt.Load())
 	total := time.Duration(e.health.pausedFor.Load())
@@ -131,21 +131,21 @@ func (e *Engine) DiskFull() bool { return e.health.full.Load() }
 // diskObservation returns what is wrong with the disk; the result has no code if nothing is. A full disk also looks
 // stuck, but is reported as full, because that is the cause.
 func (e *Engine) diskObservation() diagnosis.Observation {
-	stuckFor := e.StuckFor().Round(time.Second)
+	stuckFor := e.DiskStuckFor().Round(time.Second)
 	switch {
-	case e.DiskFull() && e.StuckFor() > 0:
+	case e.DiskFull() && e.DiskStuckFor() > 0:
 		return diagnosis.Observation{Code: diagnosis.DiskFull, Evidence: fmt.Sprintf("the disk is full, and writes have waited for %v", stuckFor)}
 	case e.DiskFull():
 		return diagnosis.Observation{Code: diagnosis.DiskFull, Evidence: "the disk is full: it has no space for the next file of the log"}
-	case e.StuckFor() > 0:
+	case e.DiskStuckFor() > 0:
 		return diagnosis.Observation{Code: diagnosis.DiskStuck, Evidence: fmt.Sprintf("the disk has completed no write for %v", stuckFor)}
 	}
 	return diagnosis.Observation{}
 }
 
-// Observations returns what is wrong with the event loop, the disk, the stored data and the tree, and which replaced machines still run.
+// Problems returns what is wrong with the event loop, the disk, the stored data and the tree, and which replaced machines still run.
 // Any goroutine may call it.
-func (e *Engine) Observations() []diagnosis.Observation {
+func (e *Engine) Problems() []diagnosis.Observation {
 	all := slices.Concat(e.ownProblems(), e.divergence.observations(), e.mismatches.observations(), e.replacedMachines())
 	if failure := e.health.snapshotFailure.Load(); failure != nil {
 		all = append(all, diagnosis.Observation{Code: diagnosis.SnapshotsFail, Evidence: *failure})
@@ -153,7 +153,7 @@ func (e *Engine) Observations() []diagnosis.Observation {
 	if e.health.reapsLate.Load() {
 		all = append(all, diagnosis.Observation{Code: diagnosis.ReapingBehind, Evidence: "the removals of one scan take longer than reap_interval"})
 	}
-	if why := e.whyOutdated(); why != "" {
+	if why := e.whyTableIsOutdated(); why != "" {
 		all = append(all, diagnosis.Observation{Code: diagnosis.TableOutdated, Evidence: why})
 	}
 	return all
@@ -167,7 +167,7 @@ func (e *Engine) ownProblems() (all []diagnosis.Observation) {
 	if observation := e.diskObservation(); observation.Code != "" {
 		all = append(all, observation)
 	}
-	if e.WritesWait() {
+	if e.CommitsAreStalled() {
 		all = append(all, diagnosis.Observation{Code: diagnosis.WritesWait, Evidence: writesWait})
 	}
 	if e.health.damaged.Load() {
@@ -176,13 +176,13 @@ func (e *Engine) ownProblems() (all []diagnosis.Observation) {
 	return all
 }
 
-// Trouble says why this server is unreliable even if it serves clients; "" if it is healthy. Any goroutine may call it.
-func (e *Engine) Trouble() string {
+// HealthProblem says why this server is unreliable even if it serves clients; "" if it is healthy. Any goroutine may call it.
+func (e *Engine) HealthProblem() string {
 	if e.Stopping() {
 		return "this server is stopping"
 	}
 	for _, observation := range e.ownProblems() {
-		if observation.Code == diagnosis.DiskFull && e.StuckFor() == 0 {
+		if observation.Code == diagnosis.DiskFull && e.DiskStuckFor() == 0 {
 			continue // the log's current file is not full yet
 		}
 		// A failing health check invites a restart, which would lose the good copy in memory, so the message warns

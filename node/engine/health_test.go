@@ -18,13 +18,13 @@ func TestPauseIsNotBlamedOnTheDisk(t *testing.T) {
 	m.run(2 * time.Second)
 	m.create(1)
 	m.e.Step()
-	syncs := m.e.Counters.Sync.Get().Count
+	syncs := m.e.Counters.Fsync.Get().Count
 	m.advancePerNow = 3 * time.Second
 	for _, w := range m.workers {
 		w.Step()
 	}
 	m.advancePerNow = 0
-	if m.e.Counters.Sync.Get().Count == syncs {
+	if m.e.Counters.Fsync.Get().Count == syncs {
 		t.Fatal("there was no sync during the pause")
 	}
 	m.run(TickEvery)

@@ -17,7 +17,7 @@ type recordingClients struct {
 	calls []string
 }
 
-func (w *recordingClients) Sweep(time.Duration) []uint64 {
+func (w *recordingClients) SweepTimeouts(time.Duration) []uint64 {
 	if w.machine.state.Mode() == state.ReadWrite {
 		w.calls = append(w.calls, "report")
 	}
@@ -33,13 +33,13 @@ func TestSyncIsAnsweredAfterTheNextReport(t *testing.T) {
 	w := &recordingClients{machine: m}
 	m.e.clients = w
 	m.run(1100 * time.Millisecond) // shortly after a periodic report
-	m.e.Do(func(r *replica.Replica) { r.CallElection() })
-	if m.settle(); !m.e.holding() {
+	m.e.RunInLoop(func(r *replica.Replica) { r.CallElection() })
+	if m.settle(); !m.e.isHoldingClients() {
 		t.Fatal("there is no hold")
 	}
 	w.calls = nil
 	for range 100 {
-		if m.e.holding() {
+		if m.e.isHoldingClients() {
 			m.e.ReadIndex()
 			m.run(TickEvery)
 		}
@@ -52,12 +52,12 @@ func TestSyncIsAnsweredAfterTheNextReport(t *testing.T) {
 func TestHoldLooksClosedAndEnds(t *testing.T) {
 	m := bootMachine(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
 	m.run(time.Second)
-	m.e.Do(func(r *replica.Replica) { r.CallElection() })
+	m.e.RunInLoop(func(r *replica.Replica) { r.CallElection() })
 	m.settle()
-	if !m.e.holding() || m.state.Mode() != state.Closed {
+	if !m.e.isHoldingClients() || m.state.Mode() != state.Closed {
 		t.Fatalf("the state is %d and the mode %d, want a hold that looks closed", m.e.serving.State(), m.state.Mode())
 	}
-	m.e.endHold(holdEndNoLeader)
+	m.e.disconnectHeldClients(holdEndNoLeader)
 	if got := m.e.serving.State(); got != serving.Closed {
 		t.Errorf("after the hold, the state is %d", got)
 	}

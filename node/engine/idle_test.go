@@ -33,6 +33,6 @@ func TestIdleServerSleepsUntilDue(t *testing.T) {
 			m.now = m.e.Step().At
 		}
 		require.Equal(t, test.wakeUps, wakeUps, "with a beat of %d ms", test.beat)
-		require.Zero(t, m.e.totalPause(m.now), "sleep must not count as a pause")
+		require.Zero(t, m.e.totalProcessPause(m.now), "sleep must not count as a pause")
 	}
 }

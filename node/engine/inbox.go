@@ -101,5 +101,5 @@ func (e *Engine) Wake(now bool) {
 	e.wake(now)
 }
 
-// Do runs f in the event loop's next step. f may use the replica.
-func (e *Engine) Do(f func(r *replica.Replica)) { e.Post(func() { f(e.replica) }) }
+// RunInLoop runs f in the event loop's next step. f may use the replica.
+func (e *Engine) RunInLoop(f func(r *replica.Replica)) { e.Post(func() { f(e.replica) }) }

@@ -11,13 +11,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// keptOpen counts the calls of KeepOpen for each server.
+// keptOpen counts the calls of SendKeepAlive for each server.
 type keptOpen struct {
 	peers
 	calls map[zxid.ServerID]int
 }
 
-func (p *keptOpen) KeepOpen(to zxid.ServerID) { p.calls[to]++ }
+func (p *keptOpen) SendKeepAlive(to zxid.ServerID) { p.calls[to]++ }
 
 // Rule observers-ignore-each-other.
 func TestOnlyAnObserverKeepsConnectionsOpen(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 func TestReadLogDoesNotOvertakeATruncation(t *testing.T) {
 	m := bootMachine(t, vfs.NewMemory(), nil, Member{ID: 1, Voter: true})
 	m.run(time.Second)
-	kept := m.e.disk.Last() + 1 // the epoch's id
+	kept := m.e.disk.LastZxid() + 1 // the epoch's id
 	m.create(3)
 	m.run(time.Second)
 	read := func() []record.Record {

@@ -28,10 +28,10 @@ func TestSealSharesTheSyncOfTheNextWrite(t *testing.T) {
 	for range writes {
 		m.create(1)
 		m.run(5 * TickEvery)
-		require.True(t, m.e.Sealed())
+		require.True(t, m.e.IsLogSealed())
 		_, marked, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil })
 		require.NoError(t, err)
-		require.Equal(t, m.e.disk.Last(), marked, "readers see the seal before its sync")
+		require.Equal(t, m.e.disk.LastZxid(), marked, "readers see the seal before its sync")
 	}
 	require.Equal(t, writes, syncs)
 
@@ -44,14 +44,14 @@ func TestSealSharesTheSyncOfTheNextWrite(t *testing.T) {
 func TestFirstSealIsSyncedAtOnce(t *testing.T) {
 	var last vfs.Op
 	m := bootMachine(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
-		if op.Changes() {
+		if op.ModifiesDisk() {
 			last = op
 		}
 		return nil
 	}}, nil, tableRow(1), tableRow(2), tableRow(3))
 	m.e.SetTransport(&peers{})
 	m.run(5 * TickEvery)
-	require.True(t, m.e.Sealed())
+	require.True(t, m.e.IsLogSealed())
 	require.Equal(t, vfs.OpSync, last)
 }
 
@@ -60,11 +60,11 @@ func TestLateSyncOfASealCommitsNothing(t *testing.T) {
 	m := bootMachine(t, fsys, nil, tableRow(1), tableRow(2), tableRow(3))
 	m.e.SetTransport(&peers{})
 	undecided := record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, nil))
-	_, err := m.e.disk.Execute([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{undecided}}}, func(*zab.PersistOp) {})
+	_, err := m.e.disk.Persist([]zab.PersistOp{{Kind: zab.PersistAppend, Records: []record.Record{undecided}}}, func(*zab.PersistOp) {})
 	require.NoError(t, err)
-	m.run(2 * sealSyncDelay)
-	require.True(t, m.e.Sealed())
-	require.Zero(t, m.e.log.sealSyncAt, "the seal is not synced yet")
+	m.run(2 * sealFsyncDelay)
+	require.True(t, m.e.IsLogSealed())
+	require.Zero(t, m.e.log.sealFsyncAt, "the seal is not synced yet")
 	_, committed, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil })
 	require.NoError(t, err)
 	require.Zero(t, committed)

@@ -35,9 +35,9 @@ type absence struct {
 	lag     clock.Millis // 0 unless the member is connected and lags
 }
 
-// memberLog writes a leader's log of its members: when one leaves or falls behind, and when it is in sync again. Only
+// memberStatusLogger writes a leader's log of its members: when one leaves or falls behind, and when it is in sync again. Only
 // the event loop uses it.
-type memberLog struct {
+type memberStatusLogger struct {
 	members map[zxid.ServerID]*memberState
 }
 
@@ -51,7 +51,7 @@ type memberState struct {
 	lines    loglimit.Limiter
 }
 
-func (l *memberLog) of(id zxid.ServerID, now time.Duration) *memberState {
+func (l *memberStatusLogger) of(id zxid.ServerID, now time.Duration) *memberState {
 	if l.members == nil {
 		l.members = map[zxid.ServerID]*memberState{}
 	}
@@ -61,9 +61,9 @@ func (l *memberLog) of(id zxid.ServerID, now time.Duration) *memberState {
 	return l.members[id]
 }
 
-// noteAbsent logs that a member is absent, unless the log says so already, or the member has caused too many lines. In
+// logAbsent logs that a member is absent, unless the log says so already, or the member has caused too many lines. In
 // the second case, a later call logs it.
-func (m *memberState) noteAbsent(log *zerolog.Logger, state absence, now time.Duration) {
+func (m *memberState) logAbsent(log *zerolog.Logger, state absence, now time.Duration) {
 	if m.present {
 		m.present = false
 		m.since = now
@@ -84,7 +84,7 @@ func (m *memberState) noteAbsent(log *zerolog.Logger, state absence, now time.Du
 	m.unlogged = 0
 }
 
-func (m *memberState) notePresent(log *zerolog.Logger, now time.Duration) {
+func (m *memberState) logPresent(log *zerolog.Logger, now time.Duration) {
 	if m.logged != (absence{}) {
 		log.Info().Dur("after_ms", now-m.since).Msg("a member is in sync again")
 	}
@@ -93,16 +93,16 @@ func (m *memberState) notePresent(log *zerolog.Logger, now time.Duration) {
 	m.logged = absence{}
 }
 
-func (e *Engine) logsMembers() bool {
+func (e *Engine) shouldLogMemberStatus() bool {
 	core := e.replica.Core()
 	return core.IsLeader() && core.Serving() && core.Configuration() != nil && !e.Stopping()
 }
 
-// updateMemberLog checks all members, if this server leads.
-func (e *Engine) updateMemberLog() {
+// logMemberStatusChanges checks all members, if this server leads.
+func (e *Engine) logMemberStatusChanges() {
 	core, now := e.replica.Core(), e.host.Now()
 	cfg := core.Configuration()
-	if !e.logsMembers() {
+	if !e.shouldLogMemberStatus() {
 		clear(e.health.memberLog.members)
 		return
 	}
@@ -121,12 +121,12 @@ func (e *Engine) updateMemberLog() {
 		switch {
 		case follower != nil && follower.UpToDate:
 			if !member.present {
-				member.notePresent(e.logAbout(id), now)
+				member.logPresent(e.loggerForPeer(id), now)
 			}
 		case !member.present && member.lostBy == "" && now-member.since < arrivalTime: // it may still be connecting
 		case follower != nil && !follower.Behind && member.logged != (absence{}): // it is back, and catches up
 		default:
-			member.noteAbsent(e.logAbout(id), member.describe(follower, core.Doubt(id, 0)), now)
+			member.logAbsent(e.loggerForPeer(id), member.describe(follower, core.Doubt(id, 0)), now)
 		}
 	}
 }
@@ -157,16 +157,16 @@ const (
 	followerLags = "a follower is no longer in sync; check its disk and its network"
 )
 
-// noteLostLink logs at once that the link of a follower has broken. Call it before the core forgets the link.
-func (e *Engine) noteLostLink(link zab.LinkID, err error) {
+// logLostLink logs at once that the link of a follower has broken. Call it before the core forgets the link.
+func (e *Engine) logLostLink(link zab.LinkID, err error) {
 	core := e.replica.Core()
 	id, _ := core.Sender(link)
-	if !e.logsMembers() || core.Configuration().Member(id) == nil {
+	if !e.shouldLogMemberStatus() || core.Configuration().Member(id) == nil {
 		return
 	}
 	member := e.health.memberLog.of(id, e.host.Now())
 	member.lostBy = describeLostLink(err)
-	member.noteAbsent(e.logAbout(id), absence{code: diagnosis.ServerDown, message: memberLeft, why: member.lostBy}, e.host.Now())
+	member.logAbsent(e.loggerForPeer(id), absence{code: diagnosis.ServerDown, message: memberLeft, why: member.lostBy}, e.host.Now())
 }
 
 func describeLostLink(err error) string {
@@ -179,6 +179,6 @@ func describeLostLink(err error) string {
 	return fmt.Sprint("the connection has failed: ", err)
 }
 
-func (e *Engine) logAbout(id zxid.ServerID) *zerolog.Logger {
+func (e *Engine) loggerForPeer(id zxid.ServerID) *zerolog.Logger {
 	return new(e.opt.Log.With().Uint32("server", uint32(id)).Logger())
 }

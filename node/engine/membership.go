@@ -35,8 +35,8 @@ type membership struct {
 
 	tableFile     atomic.Pointer[tableFile] // the cache of readTable; nil if it is empty
 	seeking       atomic.Bool               // set while a tableReader runs
-	progress      atomic.Uint64             // see Engine.Progress
-	stoppedAsCopy atomic.Bool               // set once stopIfCopy has stopped the server
+	progress      atomic.Uint64             // see Engine.DurableProgress
+	stoppedAsCopy atomic.Bool               // set once stopIfDataDirIsStaleCopy has stopped the server
 
 	tableReminder    reminder // for the warning about a change that the node table still waits for
 	voteReminder     reminder // for the warning about voters whose new data directories get no vote
@@ -71,7 +71,7 @@ func (m *membership) init(e *Engine) {
 	accepted, _ := core.Accepted()
 	// Also count the records that were lost in a torn write. Without them, this data directory would be mistaken for an
 	// older copy.
-	m.progress.Store(uint64(roster.Progress(accepted, core.Durable())) + uint64(e.disk.TornRecords()))
+	m.progress.Store(uint64(roster.DurableProgress(accepted, core.Durable())) + uint64(e.disk.TornRecords()))
 
 	m.committed = core.Configuration()
 	if m.committed != nil {
@@ -80,11 +80,11 @@ func (m *membership) init(e *Engine) {
 	}
 	m.roster.roster = roster.New(o.roster())
 	m.roster.change(func(r *roster.Roster) {
-		r.Announce(o.Self.ID, o.Self.At)
-		r.Configure(m.committed, core.InForce(), e.peers.Hears)
+		r.SetAnnouncedAddress(o.Self.ID, o.Self.At)
+		r.SetConfigurations(m.committed, core.InForce(), e.peers.IsConnected)
 		r.NoteCommitted(core.ConfigurationZxid())
 	})
-	e.noteOwnVote()
+	e.checkOwnVote()
 }
 
 // roster returns the options of the roster.
@@ -104,15 +104,15 @@ func (o *Options) roster() roster.Options {
 
 func contactsOf(table []Member) (contacts []addressing.Contact) {
 	for _, m := range table {
-		at := addressing.Place{ServerAddress: m.ServerAddress, LeaderAddress: m.LeaderAddress}
-		contacts = append(contacts, addressing.Contact{ID: m.ID, Places: []addressing.Place{at}})
+		at := addressing.PeerAddresses{ElectionAddress: m.ElectionAddress, LeaderAddress: m.LeaderAddress}
+		contacts = append(contacts, addressing.Contact{ID: m.ID, Addresses: []addressing.PeerAddresses{at}})
 	}
 	return contacts
 }
 
-// atAddress implements zab.Options.AtAddress.
-func (e *Engine) atAddress(voter *zab.Member, inc zab.Incarnation) bool {
-	return e.members.roster.view.Load().AtAddress(voter, inc)
+// isVerifiedAtAddress implements zab.Options.AtAddress.
+func (e *Engine) isVerifiedAtAddress(voter *zab.Member, inc zab.Incarnation) bool {
+	return e.members.roster.view.Load().HasAnsweredAtAddress(voter, inc)
 }
 
 // mayReconfigure implements replica.Options.MayReconfigure. It refuses to mix new and stored addresses if this server's
@@ -120,7 +120,7 @@ func (e *Engine) atAddress(voter *zab.Member, inc zab.Incarnation) bool {
 // address of the copy's own servers, these servers would trust the whole configuration, and dial the original servers
 // at the remaining addresses (rule settings-lead-to-a-cluster).
 func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
-	if !mixesAddresses(current, next) || !e.startedElsewhere() {
+	if !mixesOldAndNewAddresses(current, next) || !e.tableContradictsStoredAddresses() {
 		return true
 	}
 	e.opt.Log.Warn().Msg("refusing a change of the members, because they still have their former addresses; " +
@@ -128,43 +128,43 @@ func (e *Engine) mayReconfigure(current, next []zab.Member) bool {
 	return false
 }
 
-// mixesAddresses reports whether the next list of members has a new address, and also keeps an address from the current
+// mixesOldAndNewAddresses reports whether the next list of members has a new address, and also keeps an address from the current
 // list that can be dialed.
-func mixesAddresses(current, next []zab.Member) bool {
+func mixesOldAndNewAddresses(current, next []zab.Member) bool {
 	var adds, keeps bool
 	for _, m := range next {
 		if !slices.ContainsFunc(current, func(c zab.Member) bool { return memberlist.SameAddresses(c.Address, m.Address) }) {
 			adds = true
-		} else if at, hasAddresses := addressing.Stored(&m); hasAddresses && !at.Addresses()[0].Anywhere() {
+		} else if at, hasAddresses := addressing.ParseMember(&m); hasAddresses && !at.Addresses()[0].Anywhere() {
 			keeps = true
 		}
 	}
 	return adds && keeps
 }
 
-// completeAddress implements zab.Options.Complete.
-func (e *Engine) completeAddress(m *zab.Member) string {
-	return e.members.roster.view.Load().Complete(m, e.replica.Core().Configuration())
+// addressWithClientPorts implements zab.Options.Complete.
+func (e *Engine) addressWithClientPorts(m *zab.Member) string {
+	return e.members.roster.view.Load().AddressWithClientPorts(m, e.replica.Core().Configuration())
 }
 
-// Line returns a member's line, with all known ports for clients.
-func (e *Engine) Line(m *zab.Member) string {
-	return e.members.roster.view.Load().Reachable(m, e.replica.Core().Configuration())
+// ServerLine returns a member's line, with all known ports for clients.
+func (e *Engine) ServerLine(m *zab.Member) string {
+	return e.members.roster.view.Load().ReachableServerLine(m, e.replica.Core().Configuration())
 }
 
-// OwnLine returns the line with which this server becomes a member. If its node table gives it only a secure port, so
+// OwnServerLine returns the line with which this server becomes a member. If its node table gives it only a secure port, so
 // does the line, whatever the setting clientPort says.
-func (e *Engine) OwnLine() string {
+func (e *Engine) OwnServerLine() string {
 	own := e.opt.Self
 	if slices.ContainsFunc(e.opt.Members, func(m Member) bool { return m.ID == own.ID && memberlist.IsTLSOnly(&m.At) }) {
 		own.At.ClientHost, own.At.ClientPort = "", 0
 	}
-	return own.Line()
+	return own.ServerLine()
 }
 
-// GuestRow returns the configuration line of a guest, which is a server that is connected without being a member; ""
+// GuestServerLine returns the configuration line of a guest, which is a server that is connected without being a member; ""
 // for any other server.
-func (e *Engine) GuestRow(id zxid.ServerID) (line string) {
+func (e *Engine) GuestServerLine(id zxid.ServerID) (line string) {
 	e.members.roster.use(func(r *roster.Roster) {
 		if pass, isGuest := r.Guest(id); isGuest {
 			line = pass.At.Line()
@@ -178,14 +178,14 @@ func (e *Engine) GuestRow(id zxid.ServerID) (line string) {
 func (e *Engine) refreshPeers() {
 	core := e.replica.Core()
 	e.members.committed = core.Configuration()
-	e.noteOwnVote()
+	e.checkOwnVote()
 	var contacts []addressing.Contact
 	var listeners []zxid.ServerID
 	e.members.roster.change(func(r *roster.Roster) {
-		r.Configure(core.Configuration(), core.InForce(), e.peers.Hears)
+		r.SetConfigurations(core.Configuration(), core.InForce(), e.peers.IsConnected)
 		r.NoteCommitted(core.ConfigurationZxid())
 		contacts = r.Contacts()
-		listeners = r.Listeners()
+		listeners = r.HeartbeatRecipients()
 	})
 	e.replica.SetGuests(listeners)
 	e.peers.SetPeers(contacts)
@@ -203,7 +203,7 @@ func (e *Engine) sweepRoster() {
 	e.members.sweptAt = e.lastTick
 	var forgotten []zxid.ServerID
 	var contactsChanged bool
-	e.members.roster.change(func(r *roster.Roster) { forgotten, contactsChanged = r.Sweep(e.peers.Hears) })
+	e.members.roster.change(func(r *roster.Roster) { forgotten, contactsChanged = r.ForgetDisconnected(e.peers.IsConnected) })
 	for _, id := range forgotten {
 		e.replica.SetRoundTrip(id, 0)
 		e.Counters.Proposals.acks.forget(id)
@@ -211,7 +211,7 @@ func (e *Engine) sweepRoster() {
 	if contactsChanged {
 		e.refreshPeers()
 	}
-	e.seekMissing()
+	e.rereadTableIfMemberMissing()
 	e.keepConnectionsOpen()
 }
 
@@ -219,8 +219,8 @@ func (e *Engine) sweepRoster() {
 // its next request already.
 const removedGracePeriod = time.Second
 
-// noteMembership updates whether this server is a member of its cluster.
-func (e *Engine) noteMembership() {
+// updateOwnMembership updates whether this server is a member of its cluster.
+func (e *Engine) updateOwnMembership() {
 	m := &e.members
 	cfg := e.replica.Core().Configuration()
 	if cfg == nil {
@@ -243,13 +243,13 @@ func (e *Engine) noteMembership() {
 		"stop it, or add it again with 'zabkeeper node add'")
 }
 
-// Removed reports whether this server knows that it was removed from the members. Any goroutine may call it.
-func (e *Engine) Removed() bool { return e.members.removed.Load() }
+// WasRemoved reports whether this server knows that it was removed from the members. Any goroutine may call it.
+func (e *Engine) WasRemoved() bool { return e.members.removed.Load() }
 
-// leaveIfRemoved ends a removed server's link to the leader, once its clients have left. The next hello says that it was
+// disconnectIfRemoved ends a removed server's link to the leader, once its clients have left. The next hello says that it was
 // removed, so the leader decides whether it may follow again (rule removed-server-gets-nothing). It waits until it is up to
 // date, because only then the leader certainly knows of the removal too.
-func (e *Engine) leaveIfRemoved() {
+func (e *Engine) disconnectIfRemoved() {
 	core := e.replica.Core()
 	if !e.members.mustLeave || !core.Serving() || e.state.Mode() != state.Closed {
 		return
@@ -261,10 +261,10 @@ func (e *Engine) leaveIfRemoved() {
 	}
 }
 
-// NameGuests lets the servers in a list of future members follow, so that they can catch up before they are added. It reports
+// AllowFutureMembers lets the servers in a list of future members follow, so that they can catch up before they are added. It reports
 // whether that is new for one of them. Any goroutine may call it.
-func (e *Engine) NameGuests(future []zab.Member) (isNew bool) {
-	e.members.roster.change(func(r *roster.Roster) { isNew = r.Name(future) })
+func (e *Engine) AllowFutureMembers(future []zab.Member) (isNew bool) {
+	e.members.roster.change(func(r *roster.Roster) { isNew = r.AllowFutureMembers(future) })
 	if isNew {
 		e.Post(e.refreshPeers)
 	}
@@ -273,11 +273,11 @@ func (e *Engine) NameGuests(future []zab.Member) (isNew bool) {
 
 // SetBackupToken lets every command that has this token follow, and no longer those with an earlier one. Any goroutine may call it.
 func (e *Engine) SetBackupToken(token replica.Token) {
-	e.members.backupInvitation.Store(new(token.Invitation()))
+	e.members.backupInvitation.Store(new(token.InvitationPath()))
 }
 
 // hasBackupToken reports whether a hello comes from a command with the token of SetBackupToken.
 func (e *Engine) hasBackupToken(h *roster.Hello) bool {
 	invitation := e.members.backupInvitation.Load()
-	return invitation != nil && h.Server >= roster.HelperNumbers && roster.ProvenInvitation(h.Incarnation, h.Proof) == *invitation
+	return invitation != nil && h.Server >= roster.FirstTransientID && roster.VerifyJoinProof(h.Incarnation, h.Proof) == *invitation
 }

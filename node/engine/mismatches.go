@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// mismatches publishes what the comparisons of the servers' trees have found.
-type mismatches struct {
+// digestMismatches publishes what the comparisons of the servers' trees have found.
+type digestMismatches struct {
 	count    atomic.Uint64                    // see Engine.DigestMismatches
 	observed atomic.Pointer[digests.Mismatch] // for the diagnosis; nil if other servers report it, or if there is none
 
@@ -24,11 +24,11 @@ type mismatches struct {
 // mismatchLogEvery is how often the log repeats a mismatch that lasts.
 const mismatchLogEvery = 10 * time.Minute
 
-// noteMismatch handles the result of a new comparison of the servers' trees. Every server logs a mismatch, but only the
+// handleDigestMismatch handles the result of a new comparison of the servers' trees. Every server logs a mismatch, but only the
 // servers that differ from the majority count it in their metric, so that an alert names them.
-func (e *Engine) noteMismatch() {
+func (e *Engine) handleDigestMismatch() {
 	m := &e.mismatches
-	found, previous := e.replica.Mismatch(), m.last
+	found, previous := e.replica.DigestMismatch(), m.last
 	if found == previous {
 		return
 	}
@@ -48,14 +48,14 @@ func (e *Engine) noteMismatch() {
 		m.count.Add(1)
 		m.observed.Store(found)
 	// 'zabkeeper status' asks only members, so the leader reports the mismatch for a follower that is not a member.
-	case e.leadsGuestAmong(found.Suspects):
+	case e.leadsNonMemberAmong(found.Suspects):
 		m.observed.Store(found)
 	default:
 		m.observed.Store(nil)
 	}
 }
 
-func (e *Engine) leadsGuestAmong(servers []zxid.ServerID) bool {
+func (e *Engine) leadsNonMemberAmong(servers []zxid.ServerID) bool {
 	for _, f := range e.replica.Core().Followers() {
 		if !f.Member && slices.Contains(servers, f.Server) {
 			return true
@@ -64,7 +64,7 @@ func (e *Engine) leadsGuestAmong(servers []zxid.ServerID) bool {
 	return false
 }
 
-func (m *mismatches) observations() []diagnosis.Observation {
+func (m *digestMismatches) observations() []diagnosis.Observation {
 	found := m.observed.Load()
 	if found == nil {
 		return nil

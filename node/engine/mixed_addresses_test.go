@@ -16,9 +16,9 @@ func TestMixesAddresses(t *testing.T) {
 		}
 		return members
 	}
-	assert.True(t, mixesAddresses(at("a", "b"), at("a", "b", "x")), "a server is added")
-	assert.True(t, mixesAddresses(at("a", "b"), at("a", "x")), "a server is replaced")
-	assert.False(t, mixesAddresses(at("a", "b"), at("a")), "a server is removed")
-	assert.False(t, mixesAddresses(at("a", "b"), at("x", "y", "z")), "all pods are renamed")
-	assert.False(t, mixesAddresses(at("0.0.0.0"), at("0.0.0.0", "x")), "a single container gets a second one")
+	assert.True(t, mixesOldAndNewAddresses(at("a", "b"), at("a", "b", "x")), "a server is added")
+	assert.True(t, mixesOldAndNewAddresses(at("a", "b"), at("a", "x")), "a server is replaced")
+	assert.False(t, mixesOldAndNewAddresses(at("a", "b"), at("a")), "a server is removed")
+	assert.False(t, mixesOldAndNewAddresses(at("a", "b"), at("x", "y", "z")), "all pods are renamed")
+	assert.False(t, mixesOldAndNewAddresses(at("0.0.0.0"), at("0.0.0.0", "x")), "a single container gets a second one")
 }

@@ -10,22 +10,22 @@ import (
 // updateMode starts serving clients, keeps them waiting for a leader, or stops serving them, as the replica's state
 // requires. It runs at the end of every step.
 func (e *Engine) updateMode() {
-	if e.serving.Shutdown() == serving.Stopped {
+	if e.serving.ShutdownStage() == serving.Stopped {
 		return
 	}
 	wanted := e.wantedMode()
 	if wanted != state.Closed && wanted != state.ReadOnly {
 		e.lastServedAt = e.host.Now()
 	}
-	if e.holding() {
-		e.continueHold(wanted)
-	} else if e.shouldHold(wanted) {
-		e.beginHold()
+	if e.isHoldingClients() {
+		e.updateClientHold(wanted)
+	} else if e.shouldHoldClients(wanted) {
+		e.beginHoldingClients()
 	}
-	if !e.holding() && wanted != e.state.Mode() {
+	if !e.isHoldingClients() && wanted != e.state.Mode() {
 		e.changeMode(wanted)
 	}
-	e.noteRole()
+	e.publishRole()
 }
 
 // changeMode disconnects the current clients, and serves those of the new mode.
@@ -37,21 +37,21 @@ func (e *Engine) changeMode(mode state.Mode) {
 		e.servingUnlogged = false
 		e.opt.Log.Info().Stringer("zxid", e.state.Applied()).Func(startlog.Last).Msg(eventLogging[zab.ServingStarted].text)
 	}
-	if servesCopy(mode) {
+	if isMirrorMode(mode) {
 		e.opt.Log.Warn().Str("why", e.replica.State().Tree.Mirror().Waits()).Msg("this cluster is not in charge of its tree")
 	}
 	// A write is the cause if this server was removed, or if the old or the new mode is one for a copy. The client of
 	// that write may be connected here, and must get its reply.
-	gracefully := e.Removed() || servesCopy(mode) || servesCopy(e.state.Mode())
+	gracefully := e.WasRemoved() || isMirrorMode(mode) || isMirrorMode(e.state.Mode())
 	e.clients.SetMode(mode, gracefully)
 }
 
-// servesCopy reports whether the mode is one in which the tree is a copy of another cluster's tree.
-func servesCopy(mode state.Mode) bool { return mode == state.Hidden || mode == state.Mirrored }
+// isMirrorMode reports whether the mode is one in which the tree is a copy of another cluster's tree.
+func isMirrorMode(mode state.Mode) bool { return mode == state.Hidden || mode == state.Mirrored }
 
 // wantedMode returns the mode in which this server should serve clients now.
 func (e *Engine) wantedMode() state.Mode {
-	if e.whyRefusing() != "" {
+	if e.whyRefusingClients() != "" {
 		return state.Closed
 	}
 	if e.replica.Core().Configuration().AwaitsVoters() {
@@ -73,8 +73,8 @@ func (e *Engine) wantedMode() state.Mode {
 	return state.Hidden
 }
 
-// whyRefusing says why this server's settings forbid it to serve clients; "" if they do not (rule omission-opens-nothing).
-func (e *Engine) whyRefusing() string {
+// whyRefusingClients says why this server's settings forbid it to serve clients; "" if they do not (rule omission-opens-nothing).
+func (e *Engine) whyRefusingClients() string {
 	if e.opt.Refusal == nil {
 		return ""
 	}
@@ -88,13 +88,13 @@ func (e *Engine) canServe() bool {
 	if !e.replica.Core().Serving() || e.members.vote.moved {
 		return false
 	}
-	return !e.Removed() || e.host.Now() < e.members.servesUntil
+	return !e.WasRemoved() || e.host.Now() < e.members.servesUntil
 }
 
 // servesReadOnly reports whether to accept read-only clients: there has been no leader for a while, and this
 // server has data and is still a member of its cluster.
 func (e *Engine) servesReadOnly() bool {
-	if e.opt.ReadOnlyAfter <= 0 || e.Removed() || e.whyReplaced() != "" {
+	if e.opt.ReadOnlyAfter <= 0 || e.WasRemoved() || e.whyReplaced() != "" {
 		return false
 	}
 	core := e.replica.Core()

@@ -7,12 +7,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/roster"
 )
 
-// whyOutdated explains that the node table is outdated, or returns "" if it is not. It is outdated if this server has
+// whyTableIsOutdated explains that the node table is outdated, or returns "" if it is not. It is outdated if this server has
 // no data, an existing cluster keeps connecting to it, and no server of the table belongs to that cluster. Any
 // goroutine may call it.
-func (e *Engine) whyOutdated() string {
+func (e *Engine) whyTableIsOutdated() string {
 	var caller string
-	e.members.roster.use(func(r *roster.Roster) { caller = r.UnlistedCaller() })
+	e.members.roster.use(func(r *roster.Roster) { caller = r.UnknownPeerAddress() })
 	if caller == "" {
 		return ""
 	}
@@ -20,10 +20,10 @@ func (e *Engine) whyOutdated() string {
 		"answers for that cluster", caller)
 }
 
-// noteOutdated logs once a minute that the node table is outdated, and reports whether it is.
-func (e *Engine) noteOutdated() bool {
-	why := e.whyOutdated()
-	remind := e.members.outdatedReminder.due(why != "", e.lastTick)
+// warnIfTableOutdated logs once a minute that the node table is outdated, and reports whether it is.
+func (e *Engine) warnIfTableOutdated() bool {
+	why := e.whyTableIsOutdated()
+	remind := e.members.outdatedReminder.shouldLog(why != "", e.lastTick)
 	if remind {
 		e.opt.Log.Warn().EmbedObject(diagnosis.TableOutdated).Str("why", why).Msg("not serving")
 	}

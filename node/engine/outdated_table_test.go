@@ -21,19 +21,19 @@ func TestEmptyServerSaysThatItsTableIsOutdated(t *testing.T) {
 	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log) }, tableRow(1), tableRow(2), tableRow(3))
 	keepsCalling := func(member Member) {
 		for range 12 {
-			_, err := m.e.Greet(&peer.Hello{Server: member.ID, Incarnation: zab.Incarnation{9}, Cluster: [16]byte{7}, Row: member.Line()})
+			_, err := m.e.CheckHello(&peer.Hello{Server: member.ID, Incarnation: zab.Incarnation{9}, Cluster: [16]byte{7}, ServerLine: member.ServerLine()})
 			require.Error(t, err)
 			m.run(time.Second)
 		}
 	}
 	keepsCalling(tableRow(5))
 	require.Contains(t, m.e.Role().Why, "node table is outdated")
-	require.Equal(t, diagnosis.TableOutdated, m.e.Observations()[0].Code)
+	require.Equal(t, diagnosis.TableOutdated, m.e.Problems()[0].Code)
 	require.Contains(t, log.String(), "node table is outdated")
 	require.NotContains(t, log.String(), "a new cluster starts")
 
 	keepsCalling(tableRow(2)) // the table has it, so the network is at fault
-	require.Empty(t, m.e.Observations())
+	require.Empty(t, m.e.Problems())
 }
 
 // TestEmptyServerKnowsThatItsClusterExists: a new pod is refused for as long as the others have its former address.
@@ -44,7 +44,7 @@ func TestEmptyServerKnowsThatItsClusterExists(t *testing.T) {
 		m := bootMachine(t, vfs.NewMemory(), logged, tableRow(1), tableRow(2), tableRow(3))
 		refusal := peer.Hello{Server: 2, Incarnation: zab.Incarnation{9}, Dialled: true, Refused: peer.ErrHello}
 		refusal.Cluster = cluster
-		m.e.PeerHello(refusal)
+		m.e.OnPeerHello(refusal)
 		m.run(12 * time.Second)
 		require.Contains(t, log.String(), want)
 	}
@@ -52,13 +52,13 @@ func TestEmptyServerKnowsThatItsClusterExists(t *testing.T) {
 
 func TestCommandNamesOnlyItsFailedConnections(t *testing.T) {
 	command := tableRow(4)
-	command.ID = roster.HelperNumbers
+	command.ID = roster.FirstTransientID
 	m := bootMachine(t, vfs.NewMemory(), func(*Options) {}, command, tableRow(2), tableRow(3))
 	m.run(12 * time.Second)
-	require.Empty(t, m.e.Why())
+	require.Empty(t, m.e.RoleReason())
 
 	// The members log in already, but do not require that of others yet.
-	m.e.PeerHello(peer.Hello{Address: "10.0.0.2:40000", Refused: peerlogin.ErrNotConfigured})
+	m.e.OnPeerHello(peer.Hello{Address: "10.0.0.2:40000", Refused: peerlogin.ErrNotConfigured})
 	m.run(time.Second)
-	require.Equal(t, peerlogin.ErrNotConfigured.Error(), m.e.Why())
+	require.Equal(t, peerlogin.ErrNotConfigured.Error(), m.e.RoleReason())
 }

@@ -14,7 +14,7 @@ import (
 
 // sendAll passes messages to the transport, all messages of a link together.
 func (e *Engine) sendAll(rd *replica.Ready) {
-	if e.tracing() {
+	if e.isTracing() {
 		e.traceSent(rd)
 	}
 	for i := range rd.Election {
@@ -47,7 +47,7 @@ func (e *Engine) keepConnectionsOpen() {
 	}
 	for _, p := range e.peers.Peers() {
 		if e.replica.Election().Knows(p.ID) {
-			e.peers.KeepOpen(p.ID)
+			e.peers.SendKeepAlive(p.ID)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
 			e.sendBuffer = append(e.sendBuffer, messages[i].M)
 		}
 	}
-	if e.Busy() {
+	if e.IsBusy() {
 		e.peers.Send(id, e.sendBuffer)
 	} else {
 		e.peers.SendNow(id, e.sendBuffer)
@@ -69,20 +69,22 @@ func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
 
 // ElectionMessage implements peer.Handler.
 func (e *Engine) ElectionMessage(m *election.Message) {
-	e.noteDurable(m.From, zab.Incarnation{}, m.Last)
+	e.notePeerProgress(m.From, zab.Incarnation{}, m.Last)
 	arrived := e.host.Now()
 	e.inbox.add(event{do: func() {
-		if e.tracing() {
+		if e.isTracing() {
 			e.traceElection(m.From, e.opt.Self.ID, m)
 		}
-		e.timeHeartbeat(m, arrived)
+		e.measureRoundTrip(m, arrived)
 		e.replica.ElectionMessage(m)
 	}})
 	e.wake(true)
 }
 
-// Refused implements peer.Handler.
-func (e *Engine) Refused(id zxid.ServerID) { e.Post(func() { e.replica.Election().Refused(id) }) }
+// OnConnectionRefused implements peer.Handler.
+func (e *Engine) OnConnectionRefused(id zxid.ServerID) {
+	e.Post(func() { e.replica.Election().Refused(id) })
+}
 
 // LinkUp implements peer.Handler.
 func (e *Engine) LinkUp(id zab.LinkID, server zxid.ServerID, inc zab.Incarnation) {
@@ -96,7 +98,7 @@ func (e *Engine) LinkUp(id zab.LinkID, server zxid.ServerID, inc zab.Incarnation
 func (e *Engine) LinkDown(id zab.LinkID, why error) {
 	e.Post(func() {
 		e.opt.Log.Debug().Uint64("link", uint64(id)).AnErr("why", why).Msg("link down")
-		e.noteLostLink(id, why)
+		e.logLostLink(id, why)
 		e.replica.Core().LinkDown(id)
 		delete(e.serverOfLink, id)
 	})
@@ -107,8 +109,8 @@ func (e *Engine) DialFailed(id zxid.ServerID, refused bool) {
 	e.Post(func() { e.replica.Core().DialFailed(id, refused) })
 }
 
-// Messages implements peer.Handler.
-func (e *Engine) Messages(id zab.LinkID, m []*zab.Message) {
+// OnMessages implements peer.Handler.
+func (e *Engine) OnMessages(id zab.LinkID, m []*zab.Message) {
 	e.inbox.add(event{link: id, messages: slices.Clone(m)}) // the transport reuses the slice
 	e.wake(true)
 }
@@ -123,8 +125,8 @@ func (noPeers) Dial(zxid.ServerID)                            {}
 func (noPeers) CloseLink(zab.LinkID)                          {}
 func (noPeers) Peers() []addressing.Contact                   { return nil }
 func (noPeers) SetPeers([]addressing.Contact)                 {}
-func (noPeers) KeepOpen(zxid.ServerID)                        {}
-func (noPeers) Hears(zxid.ServerID) bool                      { return false }
+func (noPeers) SendKeepAlive(zxid.ServerID)                   {}
+func (noPeers) IsConnected(zxid.ServerID) bool                { return false }
 
 func (noPeers) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, _ io.ReaderAt, _ int64, done func(error)) {
 	done(nil)

@@ -25,8 +25,8 @@ type acks struct {
 	byServer map[zxid.ServerID]latency.Histogram
 }
 
-// Acks returns how long each server took to acknowledge batches.
-func (p *Proposals) Acks() map[zxid.ServerID]latency.Histogram {
+// AckLatencies returns how long each server took to acknowledge batches.
+func (p *Proposals) AckLatencies() map[zxid.ServerID]latency.Histogram {
 	p.acks.mu.Lock()
 	defer p.acks.mu.Unlock()
 	return maps.Clone(p.acks.byServer)
@@ -49,8 +49,8 @@ func (a *acks) forget(server zxid.ServerID) {
 	delete(a.byServer, server)
 }
 
-// note counts the records of a batch.
-func (p *Proposals) note(ops []zab.PersistOp) {
+// countBatch counts the records of a batch.
+func (p *Proposals) countBatch(ops []zab.PersistOp) {
 	var count, last int64
 	shortest := p.Least.Load()
 	longest := p.Longest.Load()
@@ -85,8 +85,8 @@ type timedBatch struct {
 // may be down.
 const batchTimingMax = time.Second
 
-// noteProgress counts the records that this server has received or proposed, and measures how long a quorum takes.
-func (e *Engine) noteProgress(persist []zab.PersistOp) {
+// observeProposals counts the records that this server has received or proposed, and measures how long a quorum takes.
+func (e *Engine) observeProposals(persist []zab.PersistOp) {
 	core := e.replica.Core()
 	if !core.IsLeader() {
 		e.timedBatch = timedBatch{}
@@ -96,19 +96,19 @@ func (e *Engine) noteProgress(persist []zab.PersistOp) {
 		return
 	}
 	if e.timedBatch.last > 0 {
-		e.measure(core)
+		e.observeAckLatencies(core)
 	}
 	if len(persist) == 0 {
 		return
 	}
-	e.Counters.Proposals.note(persist)
+	e.Counters.Proposals.countBatch(persist)
 	if e.timedBatch.last == 0 && core.Last() > core.Committed() {
-		e.beginMeasuring(core)
+		e.startAckTimer(core)
 	}
 }
 
-// beginMeasuring makes the records that are not committed yet the timed batch.
-func (e *Engine) beginMeasuring(core *zab.Core) {
+// startAckTimer makes the records that are not committed yet the timed batch.
+func (e *Engine) startAckTimer(core *zab.Core) {
 	cfg := core.Configuration()
 	if cfg == nil {
 		return
@@ -119,8 +119,8 @@ func (e *Engine) beginMeasuring(core *zab.Core) {
 	}
 }
 
-// measure notes which servers have acknowledged the timed batch.
-func (e *Engine) measure(core *zab.Core) {
+// observeAckLatencies notes which servers have acknowledged the timed batch.
+func (e *Engine) observeAckLatencies(core *zab.Core) {
 	batch := &e.timedBatch
 	took := e.host.Now() - batch.since
 	if !batch.committed && core.Committed() >= batch.last {

@@ -25,11 +25,11 @@ const (
 // snapshotVerifier is the worker that reads the snapshot which a removal leaves.
 type snapshotVerifier struct {
 	e       *Engine
-	removal diskspace.Removal
+	removal diskspace.Purge
 	ended   atomic.Bool // the log writer owns the removal again
 
 	// Only the log writer uses these:
-	loggedBytesMax int64 // what Disk.Logged may reach before the removal has ended
+	loggedBytesMax int64 // what Disk.LogCounts may reach before the removal has ended
 	segmentWaits   bool  // the log's next segment needs the space
 }
 
@@ -44,28 +44,28 @@ func (v *snapshotVerifier) Step() worker.Next {
 	return worker.Next{State: worker.Done}
 }
 
-func (w *logWriter) removing() bool { return w.verifier != nil }
+func (w *logWriter) isPurging() bool { return w.verifier != nil }
 
-// outrunsRemoval reports whether the waiting records must wait for the end of the running removal.
-func (w *logWriter) outrunsRemoval() bool {
-	if !w.removing() {
+// mustWaitForPurge reports whether the waiting records must wait for the end of the running removal.
+func (w *logWriter) mustWaitForPurge() bool {
+	if !w.isPurging() {
 		return false
 	}
 	_, bytes := sizeOf(w.ops)
-	return w.e.disk.Logged().Bytes+int64(bytes) > w.verifier.loggedBytesMax
+	return w.e.disk.LogCounts().Bytes+int64(bytes) > w.verifier.loggedBytesMax
 }
 
-// beginRemoval starts a removal, unless one is running. It returns false if nothing can be removed now.
-func (w *logWriter) beginRemoval() bool {
-	if w.removing() {
+// beginPurge starts a removal, unless one is running. It returns false if nothing can be removed now.
+func (w *logWriter) beginPurge() bool {
+	if w.isPurging() {
 		return true
 	}
 	if w.e.stopping.Load() || w.e.host.Now() < w.removalRetry.at {
 		return false
 	}
-	removal, err := w.e.disk.BeginRemoval()
+	removal, err := w.e.disk.BeginPurgeOfOldest()
 	if err != nil {
-		w.removalFailed(err)
+		w.onPurgeFailed(err)
 	}
 	if removal == nil {
 		return false
@@ -73,15 +73,15 @@ func (w *logWriter) beginRemoval() bool {
 	w.verifier = &snapshotVerifier{
 		e:              w.e,
 		removal:        removal,
-		loggedBytesMax: w.e.disk.Logged().Bytes + w.e.disk.Room().SegmentBytes(),
+		loggedBytesMax: w.e.disk.LogCounts().Bytes + w.e.disk.SpaceGauge().SegmentBytes(),
 	}
 	w.e.host.Start("snapshot verifier", w.verifier)
 	return true
 }
 
-// finishRemoval removes the files if the verifier has ended, and reports whether it has ended.
-func (w *logWriter) finishRemoval() bool {
-	if !w.removing() || !w.verifier.ended.Load() {
+// finishPurge removes the files if the verifier has ended, and reports whether it has ended.
+func (w *logWriter) finishPurge() bool {
+	if !w.isPurging() || !w.verifier.ended.Load() {
 		return false
 	}
 	e := w.e
@@ -96,7 +96,7 @@ func (w *logWriter) finishRemoval() bool {
 		e.Post(e.retrySnapshot)
 	}
 	if err != nil {
-		w.removalFailed(err)
+		w.onPurgeFailed(err)
 	} else {
 		w.removalRetry = backoff{}
 	}
@@ -104,23 +104,26 @@ func (w *logWriter) finishRemoval() bool {
 	return true
 }
 
-func (w *logWriter) removalFailed(err error) {
+func (w *logWriter) onPurgeFailed(err error) {
 	w.removalRetry.failed(w.e.host.Now(), removalRetryMin, removalRetryMax)
 	if errors.Is(err, disk.ErrTwoHistories) {
-		w.e.opt.Fail(stopReason(err))
+		w.e.opt.Fail(fatalDiskError(err))
 	} else if w.removalRetry.worthLogging() {
 		w.e.opt.Log.Warn().Err(err).Msg("the disk is full, and old files could not be removed")
 	}
 }
 
-// dropSpare frees space that needs no removal, and reports whether there was any.
-func (w *logWriter) dropSpare() bool {
-	dropped := w.e.disk.DropSpare()
+// removeUnusedFile frees space that needs no removal, and reports whether there was any.
+func (w *logWriter) removeUnusedFile() bool {
+	dropped := w.e.disk.RemoveOneUnusedFile()
 	if dropped {
 		w.e.Post(w.e.retrySnapshot)
 	}
 	return dropped
 }
 
-// dropSpareForLog ends no transfer for a log on a disk of its own. The log has used up its own spare files by the time it lacks space.
-func (w *logWriter) dropSpareForLog() bool { return w.e.disk.Room().SharesDisk() && w.dropSpare() }
+// removeUnusedFileForLog ends no transfer for a log on a disk of its own. The log has used up its own spare files by the time it
+// lacks space.
+func (w *logWriter) removeUnusedFileForLog() bool {
+	return w.e.disk.SpaceGauge().SharesDisk() && w.removeUnusedFile()
+}

@@ -14,7 +14,7 @@ import (
 // ownVote tracks whether this server was replaced, which means that its vote has gone to a server with the same number
 // and another data directory (design note "Two machines may run with one number").
 type ownVote struct {
-	asOf atomic.Uint64 // see Engine.VotesAsOf
+	asOf atomic.Uint64 // see Engine.LastConfigZxidAsVoter
 
 	// moved is set while this server's own committed configuration gives the vote to another data directory.
 	moved bool
@@ -26,12 +26,12 @@ type ownVote struct {
 // voteMoved is why a replaced server serves no clients.
 const voteMoved = "this server was replaced: another data directory has its vote; stop it"
 
-// VotesAsOf returns the zxid of the newest committed configuration in which this server has had a vote since it
+// LastConfigZxidAsVoter returns the zxid of the newest committed configuration in which this server has had a vote since it
 // started. The transport sends it in hellos. Any goroutine may call it.
-func (e *Engine) VotesAsOf() zxid.Zxid { return zxid.Zxid(e.members.vote.asOf.Load()) }
+func (e *Engine) LastConfigZxidAsVoter() zxid.Zxid { return zxid.Zxid(e.members.vote.asOf.Load()) }
 
-// noteOwnVote checks which data directory has the vote for this server's number in the committed configuration.
-func (e *Engine) noteOwnVote() {
+// checkOwnVote checks which data directory has the vote for this server's number in the committed configuration.
+func (e *Engine) checkOwnVote() {
 	vote := &e.members.vote
 	core := e.replica.Core()
 	var votingDirectory zab.Incarnation
@@ -44,7 +44,7 @@ func (e *Engine) noteOwnVote() {
 	if votingDirectory == own {
 		vote.asOf.Store(uint64(core.ConfigurationZxid()))
 	}
-	moved := e.VotesAsOf() != 0 && votingDirectory != own && votingDirectory != zab.Incarnation{}
+	moved := e.LastConfigZxidAsVoter() != 0 && votingDirectory != own && votingDirectory != zab.Incarnation{}
 	if moved && !vote.moved {
 		e.opt.Log.Warn().EmbedObject(diagnosis.ReplacedRuns).Str("why", voteMoved).Msg("serving no clients")
 	}
@@ -54,8 +54,8 @@ func (e *Engine) noteOwnVote() {
 	}
 }
 
-// noteIfReplaced is called when a hello was refused. It records the refusal if it says that this server was replaced.
-func (e *Engine) noteIfReplaced(h *peer.Hello) {
+// checkIfReplaced is called when a hello was refused. It records the refusal if it says that this server was replaced.
+func (e *Engine) checkIfReplaced(h *peer.Hello) {
 	var replaced bool
 	e.members.roster.use(func(r *roster.Roster) { replaced = r.RefusedAsReplaced(h.Cluster, h.Refused) })
 	if replaced {
@@ -74,7 +74,7 @@ func (e *Engine) whyReplaced() string {
 // replacedMachines returns an observation for each replaced machine that keeps calling this server. Any goroutine may call it.
 func (e *Engine) replacedMachines() (all []diagnosis.Observation) {
 	var machines []string
-	e.members.roster.use(func(r *roster.Roster) { machines = r.Replaced() })
+	e.members.roster.use(func(r *roster.Roster) { machines = r.ReplacedMachines() })
 	for _, evidence := range machines {
 		all = append(all, diagnosis.Observation{Code: diagnosis.ReplacedRuns, Evidence: evidence})
 	}

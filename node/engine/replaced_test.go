@@ -15,12 +15,12 @@ func TestReplacedServerServesNoClients(t *testing.T) {
 	// The configuration of a single server cannot change, so the engine gets another data directory instead.
 	modeWith := func(directory zab.Incarnation) state.Mode {
 		m.e.opt.Replica.Zab.Incarnation = directory
-		m.e.noteOwnVote()
+		m.e.checkOwnVote()
 		m.run(3 * time.Second)
 		return m.state.Mode()
 	}
-	if mode := modeWith(zab.Incarnation{2}); mode != state.Closed || m.e.Why() != voteMoved {
-		t.Errorf("while another data directory has the vote, the mode is %v, because %q", mode, m.e.Why())
+	if mode := modeWith(zab.Incarnation{2}); mode != state.Closed || m.e.RoleReason() != voteMoved {
+		t.Errorf("while another data directory has the vote, the mode is %v, because %q", mode, m.e.RoleReason())
 	}
 	if mode := modeWith(zab.Incarnation{1}); mode != state.ReadWrite {
 		t.Errorf("after the vote has come back, the mode is %v", mode)

@@ -22,15 +22,15 @@ type Role struct {
 // Role returns the server's role after the last step. Any goroutine may call it.
 func (e *Engine) Role() Role { return *e.role.Load() }
 
-// noteRole publishes the role if it has changed.
-func (e *Engine) noteRole() {
+// publishRole publishes the role if it has changed.
+func (e *Engine) publishRole() {
 	core := e.replica.Core()
 	r := Role{Mode: string(e.currentRole()), Phase: core.Phase().String()}
 	r.Leader, r.Epoch = core.Leader()
 	if e.state.Mode() == state.Closed {
-		r.Why = e.Why()
+		r.Why = e.RoleReason()
 		r.AwaitsVoters = core.Configuration().AwaitsVoters() && core.Serving()
-		r.Omits = !r.AwaitsVoters && core.Serving() && e.whyRefusing() != ""
+		r.Omits = !r.AwaitsVoters && core.Serving() && e.whyRefusingClients() != ""
 	}
 	if old := e.role.Load(); old == nil || *old != r {
 		// Store a copy. Taking the address of r would move r to the heap, even in the steps that change nothing.

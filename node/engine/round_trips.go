@@ -14,24 +14,24 @@ import (
 func (e *Engine) addHeartbeatTimes(to zxid.ServerID, m *election.Message) {
 	now := e.host.Now()
 	m.Sent = int64(now)
-	m.SyncTime = int64(e.syncTime.Get())
-	m.TreeRoom = e.disk.Room().TreeBytesMax()
-	e.members.roster.use(func(r *roster.Roster) { m.Echo = int64(r.Echo(to, roster.Nanos(now))) })
+	m.SyncTime = int64(e.fsyncTime.Get())
+	m.TreeRoom = e.disk.SpaceGauge().TreeBytesMax()
+	e.members.roster.use(func(r *roster.Roster) { m.Echo = int64(r.HeartbeatEcho(to, roster.Nanos(now))) })
 }
 
-// timeHeartbeat reads the times of a heartbeat. It ignores one that has none.
-func (e *Engine) timeHeartbeat(m *election.Message, arrived time.Duration) {
+// measureRoundTrip reads the times of a heartbeat. It ignores one that has none.
+func (e *Engine) measureRoundTrip(m *election.Message, arrived time.Duration) {
 	if m.Sent == 0 || !e.replica.Election().Knows(m.From) {
 		return
 	}
 	var mean roster.Nanos
 	var measured bool
 	e.members.roster.use(func(r *roster.Roster) {
-		mean, measured = r.Heartbeat(m.From, roster.Nanos(m.Sent), roster.Nanos(m.Echo), roster.Nanos(arrived))
+		mean, measured = r.ObserveHeartbeat(m.From, roster.Nanos(m.Sent), roster.Nanos(m.Echo), roster.Nanos(arrived))
 	})
 	if measured {
 		e.replica.SetRoundTrip(m.From, clock.Millis(time.Duration(mean).Milliseconds()))
-		e.distances.Heard(m.From, time.Duration(mean), time.Duration(m.SyncTime), arrived)
+		e.distances.ObserveHeartbeat(m.From, time.Duration(mean), time.Duration(m.SyncTime), arrived)
 	}
 }
 
@@ -42,12 +42,12 @@ func (e *Engine) RoundTrip(id zxid.ServerID) (took time.Duration) {
 	return took
 }
 
-// updateBaseline estimates how long a write takes on an idle cluster. The limits for the clients' writes in flight
+// updateIdleWriteLatency estimates how long a write takes on an idle cluster. The limits for the clients' writes in flight
 // depend on that; see package window.
-func (e *Engine) updateBaseline() {
+func (e *Engine) updateIdleWriteLatency() {
 	core := e.replica.Core()
 	if members := core.Configuration(); members != nil {
 		leader, _ := core.Leader()
-		e.state.Baseline().Set(e.distances.WriteTime(members, e.opt.Self.ID, leader, e.syncTime.Get(), e.lastTick))
+		e.state.IdleWriteLatency().Set(e.distances.EstimateWriteLatency(members, e.opt.Self.ID, leader, e.fsyncTime.Get(), e.lastTick))
 	}
 }

@@ -17,9 +17,9 @@ const (
 	longLogBytesMin  = 32 << 20
 )
 
-// shortcut implements zab.Options.Shortcut.
-func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
-	if to < roster.HelperNumbers && e.transfersFail(to) {
+// snapshotInsteadOfDiff implements zab.Options.Shortcut.
+func (e *Engine) snapshotInsteadOfDiff(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
+	if to < roster.FirstTransientID && e.snapshotTransfersKeepFailing(to) {
 		// Send the log instead. The other server may have no space for a snapshot. Also, if the link breaks, that
 		// server keeps the records that it has received so far.
 		return 0
@@ -50,15 +50,15 @@ func (e *Engine) shortcut(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	return z
 }
 
-// transfersFail reports whether several snapshots in a row have not reached a server, the last one recently.
-func (e *Engine) transfersFail(to zxid.ServerID) bool {
-	retry := e.transferRetry(to)
+// snapshotTransfersKeepFailing reports whether several snapshots in a row have not reached a server, the last one recently.
+func (e *Engine) snapshotTransfersKeepFailing(to zxid.ServerID) bool {
+	retry := e.snapshotTransferBackoff(to)
 	return retry.failures > 1 && e.host.Now() < retry.at+transferRetryMax
 }
 
-// abandonShortcuts is called when a snapshot could not be written. It closes the links of the servers that wait for
+// fallBackToDiff is called when a snapshot could not be written. It closes the links of the servers that wait for
 // that snapshot. They reconnect, and then get the snapshot and the log that are on the disk.
-func (e *Engine) abandonShortcuts() {
+func (e *Engine) fallBackToDiff() {
 	core := e.replica.Core()
 	for _, r := range e.sending.waiting {
 		if core.OldestSnapshotFor(r.link) > max(core.Base(), e.disk.NewestSnapshot()) {

@@ -34,40 +34,40 @@ func (m *machine) logMegabytes(n int) {
 func TestShortcut(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
 	now := m.state.Applied()
-	require.Equal(t, now, m.e.shortcut(2, 0), "an empty server")
-	require.Equal(t, now, m.e.shortcut(roster.HelperNumbers, 0), "a new backup")
+	require.Equal(t, now, m.e.snapshotInsteadOfDiff(2, 0), "an empty server")
+	require.Equal(t, now, m.e.snapshotInsteadOfDiff(roster.FirstTransientID, 0), "a new backup")
 
-	m.e.Post(m.e.needSnapshot)
+	m.e.Post(m.e.requestSnapshot)
 	m.run(time.Second)
 	m.logMegabytes(2)
-	require.Equal(t, now, m.e.shortcut(2, 0), "the snapshot has a short tail")
+	require.Equal(t, now, m.e.snapshotInsteadOfDiff(2, 0), "the snapshot has a short tail")
 	m.logMegabytes(3)
-	require.Equal(t, m.state.Applied(), m.e.shortcut(2, 0), "the snapshot has a long tail")
+	require.Equal(t, m.state.Applied(), m.e.snapshotInsteadOfDiff(2, 0), "the snapshot has a long tail")
 }
 
 func TestLogIsSentIfSnapshotsDoNotArrive(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
-	m.e.transferEnded(2, syscall.EPIPE)
-	require.NotZero(t, m.e.shortcut(2, 0))
-	m.e.transferEnded(2, syscall.EPIPE)
-	require.Zero(t, m.e.shortcut(2, 0))
-	require.NotZero(t, m.e.shortcut(3, 0), "another server")
+	m.e.onSnapshotTransferEnded(2, syscall.EPIPE)
+	require.NotZero(t, m.e.snapshotInsteadOfDiff(2, 0))
+	m.e.onSnapshotTransferEnded(2, syscall.EPIPE)
+	require.Zero(t, m.e.snapshotInsteadOfDiff(2, 0))
+	require.NotZero(t, m.e.snapshotInsteadOfDiff(3, 0), "another server")
 	m.run(2 * transferRetryMax)
-	require.NotZero(t, m.e.shortcut(2, 0), "much later")
+	require.NotZero(t, m.e.snapshotInsteadOfDiff(2, 0), "much later")
 }
 
 func TestElectionWaitsForNoNewSnapshot(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
 	m.e.replica.Core().Leave("a test")
-	require.Zero(t, m.e.shortcut(2, 0))
+	require.Zero(t, m.e.snapshotInsteadOfDiff(2, 0))
 }
 
 func TestShortcutDoesNotTrimAWantedLog(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
 	m.e.opt.WantedLogBytes = 6 << 20
-	require.Zero(t, m.e.shortcut(roster.HelperNumbers, 0))
+	require.Zero(t, m.e.snapshotInsteadOfDiff(roster.FirstTransientID, 0))
 	m.logMegabytes(2)
-	require.Equal(t, m.state.Applied(), m.e.shortcut(roster.HelperNumbers, 0))
+	require.Equal(t, m.state.Applied(), m.e.snapshotInsteadOfDiff(roster.FirstTransientID, 0))
 }
 
 func TestLogIsSentIfNoSnapshotCanBeWritten(t *testing.T) {
@@ -76,7 +76,7 @@ func TestLogIsSentIfNoSnapshotCanBeWritten(t *testing.T) {
 	m.e.SetTransport(transport)
 	for offer := range uint64(2) {
 		link := zab.LinkID(7 + offer)
-		m.e.Do(func(r *replica.Replica) {
+		m.e.RunInLoop(func(r *replica.Replica) {
 			core := r.Core()
 			core.LinkUp(link, 2, zab.Incarnation{2})
 			core.Step(link, &zab.Message{Kind: zab.FollowerInfo, Blank: true})

@@ -19,43 +19,43 @@ type snapshotSink struct {
 
 // SnapshotBegin implements peer.Handler.
 func (e *Engine) SnapshotBegin(id zab.LinkID, z zxid.Zxid, size int64) (peer.SnapshotSink, error) {
-	receiver, err := e.disk.Receive(z, size)
+	receiver, err := e.disk.ReceiveSnapshot(z, size)
 	if err != nil {
-		e.askForSpaceToReceive(size, err)
-		return nil, e.receiveFailed(err)
+		e.requestSpaceForIncomingSnapshot(size, err)
+		return nil, e.logSnapshotReceiveError(err)
 	}
-	e.Post(func() { e.endHold(holdEndBySnapshot) }) // the clients need not wait for the whole transfer
+	e.Post(func() { e.disconnectHeldClients(holdEndBySnapshot) }) // the clients need not wait for the whole transfer
 	return &snapshotSink{e: e, id: id, size: size, receiver: receiver}, nil
 }
 
 func (s *snapshotSink) Write(p []byte) (int, error) {
 	n, err := s.receiver.Write(p)
-	s.e.askForSpaceToReceive(s.size, err)
-	return n, s.e.receiveFailed(err)
+	s.e.requestSpaceForIncomingSnapshot(s.size, err)
+	return n, s.e.logSnapshotReceiveError(err)
 }
 
 // Finish verifies the file and adds it to this server's snapshots, unless it lacks this server's writes. The
 // state in memory is replaced once the log has been emptied.
 func (s *snapshotSink) Finish() error {
-	arrived, received, err := s.e.disk.ReadReceived(s.receiver)
+	arrived, received, err := s.e.disk.ReadReceivedSnapshot(s.receiver)
 	if err != nil {
 		s.Abort()
-		return s.e.receiveFailed(err)
+		return s.e.logSnapshotReceiveError(err)
 	}
-	if s.e.lacksApplied(arrived) {
+	if s.e.snapshotLacksAppliedWrites(arrived) {
 		s.Abort()
 		refused := zab.Snapshot{Zxid: received.Zxid, Spans: received.Spans}
 		s.e.Post(func() { s.e.replica.Core().SnapshotReceived(s.id, refused) })
 		return nil
 	}
-	if err := s.e.disk.KeepReceived(s.receiver); err != nil {
-		return s.e.receiveFailed(err)
+	if err := s.e.disk.StoreReceivedSnapshot(s.receiver); err != nil {
+		return s.e.logSnapshotReceiveError(err)
 	}
 	s.e.Post(func() {
 		s.e.traceSnapshot(s.e.serverOfLink[s.id], s.e.opt.Self.ID, arrived.Zxid)
 		accepted := s.e.replica.Core().SnapshotReceived(s.id, received)
 		if accepted {
-			s.e.disk.Offer(s.id, arrived)
+			s.e.disk.StageReceivedSnapshot(s.id, arrived)
 		}
 	})
 	return nil
@@ -66,14 +66,14 @@ func (s *snapshotSink) Resume(id zab.LinkID) { s.id = id }
 
 func (s *snapshotSink) Abort() { _ = s.receiver.Abort() }
 
-// receiveFailed logs why this server could not store a snapshot, and returns err, which may be nil. The sender slows
+// logSnapshotReceiveError logs why this server could not store a snapshot, and returns err, which may be nil. The sender slows
 // down its attempts. Any goroutine may call it.
-func (e *Engine) receiveFailed(err error) error {
+func (e *Engine) logSnapshotReceiveError(err error) error {
 	if err == nil {
 		return nil
 	}
-	e.Lack(err)
-	e.space.snapshot.Store(vfs.LacksSpace(err))
+	e.ShedIfExhausted(err)
+	e.space.snapshot.Store(vfs.IsDiskFull(err))
 	e.Post(func() {
 		failures := &e.snapshots.receiveFailures
 		failures.failures++
@@ -84,19 +84,19 @@ func (e *Engine) receiveFailed(err error) error {
 	return err
 }
 
-// install replaces the state in memory by a received snapshot, after the log was emptied for it.
-func (e *Engine) install(link zab.LinkID, seq uint64) {
-	e.endHold(holdEndBySnapshot)
-	arrived := e.disk.Take(link)
+// installSnapshot replaces the state in memory by a received snapshot, after the log was emptied for it.
+func (e *Engine) installSnapshot(link zab.LinkID, seq uint64) {
+	e.disconnectHeldClients(holdEndBySnapshot)
+	arrived := e.disk.TakeStagedSnapshot(link)
 	e.state.Lock()
 	arrived.Watches = e.state.Current().Watches
 	arrived.ZooKeeper = e.state.Current().ZooKeeper
 	arrived.Results = e.state.Current().Results
-	arrived.Results.Forget(arrived.Zxid)
+	arrived.Results.Clear(arrived.Zxid)
 	_, historyBytes := e.state.Current().Tree.KeptEventBytes()
 	arrived.Tree.KeepEvents(historyBytes)
 	e.replica.Core().Persisted(seq)
-	e.replica.Install(arrived)
+	e.replica.InstallSnapshot(arrived)
 	e.state.Replace(arrived)
 	e.state.Unlock()
 	e.snapshots.covered = e.replaySize()
@@ -104,10 +104,10 @@ func (e *Engine) install(link zab.LinkID, seq uint64) {
 	e.space.snapshot.Store(false)
 	e.opt.Log.Info().Stringer("zxid", arrived.Zxid).Int("znodes", arrived.Tree.NodeCount()).
 		Msg("snapshot from the leader installed")
-	if o := e.opt.Observer; o != nil {
+	if o := e.opt.Hooks; o != nil {
 		o.Installed()
 	}
 }
 
-// Arrived returns the snapshot that was received on a link and waits to be installed.
-func (e *Engine) Arrived(link zab.LinkID) *replica.State { return e.disk.Arrived(link) }
+// StagedSnapshot returns the snapshot that was received on a link and waits to be installed.
+func (e *Engine) StagedSnapshot(link zab.LinkID) *replica.State { return e.disk.StagedSnapshot(link) }

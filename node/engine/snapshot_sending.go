@@ -13,17 +13,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// sending is the event loop's state of the snapshots that other servers need.
-type sending struct {
-	waiting              []recipient
+// snapshotTransfers is the event loop's state of the snapshots that other servers need.
+type snapshotTransfers struct {
+	waiting              []snapshotRecipient
 	checking             bool                  // the newest snapshot is being checked for damage before it is sent
 	leadershipTransferAt time.Duration         // when this leader may next transfer its leadership because it cannot write a snapshot
 	awaits               func(zab.LinkID) bool // zab.Core.AwaitsSnapshot
 	opened               openedSnapshots
 }
 
-// recipient is a link that waits for a snapshot. Pings keep it open in the meantime.
-type recipient struct {
+// snapshotRecipient is a link that waits for a snapshot. Pings keep it open in the meantime.
+type snapshotRecipient struct {
 	link   zab.LinkID
 	server zxid.ServerID
 }
@@ -41,25 +41,25 @@ const (
 // sendSnapshot sends a snapshot on a link, as soon as there is an undamaged one that is recent enough for the log to
 // continue from it.
 func (e *Engine) sendSnapshot(id zab.LinkID) {
-	e.sending.waiting = append(e.sending.waiting, recipient{id, e.serverOfLink[id]})
-	e.serveRecipients(0)
+	e.sending.waiting = append(e.sending.waiting, snapshotRecipient{id, e.serverOfLink[id]})
+	e.advanceSnapshotTransfers(0)
 }
 
-// serveRecipients takes the next step for the links that wait for a snapshot: it starts a worker that writes, checks or
+// advanceSnapshotTransfers takes the next step for the links that wait for a snapshot: it starts a worker that writes, checks or
 // opens a snapshot. The argument is a snapshot that was just written or read without errors, or 0. Any other snapshot
 // is checked first, because a server that receives a damaged one could only ask for it again.
-func (e *Engine) serveRecipients(verified zxid.Zxid) {
+func (e *Engine) advanceSnapshotTransfers(verified zxid.Zxid) {
 	sending := &e.sending
 	now := e.host.Now()
-	sending.waiting = slices.DeleteFunc(sending.waiting, func(r recipient) bool { return !sending.awaits(r.link) })
-	due := func(r recipient) bool { return now >= e.transferRetry(r.server).at }
+	sending.waiting = slices.DeleteFunc(sending.waiting, func(r snapshotRecipient) bool { return !sending.awaits(r.link) })
+	due := func(r snapshotRecipient) bool { return now >= e.snapshotTransferBackoff(r.server).at }
 	if !slices.ContainsFunc(sending.waiting, due) {
 		return
 	}
 	z := e.disk.NewestSnapshot()
-	ready := func(r recipient) bool { return due(r) && e.suits(z, r) }
+	ready := func(r snapshotRecipient) bool { return due(r) && e.isSnapshotRecentEnough(z, r) }
 	if !slices.ContainsFunc(sending.waiting, ready) {
-		e.needSnapshot()
+		e.requestSnapshot()
 		if e.snapshots.writer != nil {
 			e.snapshots.writer.urgent.Store(true)
 		}
@@ -77,9 +77,9 @@ func (e *Engine) serveRecipients(verified zxid.Zxid) {
 	sending.waiting = slices.DeleteFunc(sending.waiting, ready)
 }
 
-// suits reports whether the snapshot z is recent enough for a recipient. It returns false if z is 0, which means that
+// isSnapshotRecentEnough reports whether the snapshot z is recent enough for a recipient. It returns false if z is 0, which means that
 // there is no snapshot.
-func (e *Engine) suits(z zxid.Zxid, r recipient) bool {
+func (e *Engine) isSnapshotRecentEnough(z zxid.Zxid, r snapshotRecipient) bool {
 	return z != 0 && z >= e.replica.Core().OldestSnapshotFor(r.link)
 }
 
@@ -91,8 +91,8 @@ func (e *Engine) checkSnapshot(z zxid.Zxid) {
 	e.sending.checking = true
 	done := func(int64) {
 		e.sending.checking = false
-		e.heal()
-		e.serveRecipients(z)
+		e.scrubAndRepair()
+		e.advanceSnapshotTransfers(z)
 	}
 	e.host.Start("scrubber", &scrubber{e: e, scrub: e.disk.ScrubSnapshot(z), done: done})
 }
@@ -101,16 +101,16 @@ func (e *Engine) checkSnapshot(z zxid.Zxid) {
 // because opening a file may block.
 type snapshotOpener struct {
 	e  *Engine
-	to recipient
+	to snapshotRecipient
 }
 
 func (w *snapshotOpener) Step() worker.Next {
 	e := w.e
 	z, raw, err := e.disk.OpenSnapshot()
 	if err != nil {
-		e.Lack(err)
+		e.ShedIfExhausted(err)
 		e.Post(func() {
-			e.transferEnded(w.to.server, err)
+			e.onSnapshotTransferEnded(w.to.server, err)
 			e.sending.waiting = append(e.sending.waiting, w.to)
 		})
 		return worker.Next{State: worker.Done}
@@ -122,7 +122,7 @@ func (w *snapshotOpener) Step() worker.Next {
 	}
 	e.Post(func() {
 		e.sending.opened.remove(raw)
-		e.transfer(w.to, z, raw)
+		e.startSnapshotTransfer(w.to, z, raw)
 	})
 	return worker.Next{State: worker.Done}
 }
@@ -162,10 +162,10 @@ func (o *openedSnapshots) finish() []*snapshot.Raw {
 	return files
 }
 
-// transfer begins to send an open snapshot. While the file was being opened, the link may have stopped waiting, or the
-// log may have been trimmed past the snapshot. Then serveRecipients decides again.
-func (e *Engine) transfer(r recipient, z zxid.Zxid, raw *snapshot.Raw) {
-	if !e.sending.awaits(r.link) || !e.suits(z, r) {
+// startSnapshotTransfer begins to send an open snapshot. While the file was being opened, the link may have stopped waiting, or the
+// log may have been trimmed past the snapshot. Then advanceSnapshotTransfers decides again.
+func (e *Engine) startSnapshotTransfer(r snapshotRecipient, z zxid.Zxid, raw *snapshot.Raw) {
+	if !e.sending.awaits(r.link) || !e.isSnapshotRecentEnough(z, r) {
 		e.closeLater(raw)
 		e.sending.waiting = append(e.sending.waiting, r)
 		return
@@ -173,7 +173,7 @@ func (e *Engine) transfer(r recipient, z zxid.Zxid, raw *snapshot.Raw) {
 	e.traceSnapshot(e.opt.Self.ID, r.server, z)
 	e.peers.SendSnapshot(r.link, z, raw, raw.Size, func(err error) {
 		_ = raw.Close() // this runs on a goroutine of the transport, so it cannot block the event loop
-		e.Post(func() { e.transferEnded(r.server, err) })
+		e.Post(func() { e.onSnapshotTransferEnded(r.server, err) })
 	})
 	e.replica.Core().SnapshotSent(r.link, z)
 }
@@ -188,35 +188,35 @@ func (w closer) Step() worker.Next {
 	return worker.Next{State: worker.Done}
 }
 
-// transferRetry returns when a server may get a snapshot again.
-func (e *Engine) transferRetry(to zxid.ServerID) backoff {
-	var t roster.Transfer
-	e.members.roster.use(func(r *roster.Roster) { t = r.Transfer(to) })
+// snapshotTransferBackoff returns when a server may get a snapshot again.
+func (e *Engine) snapshotTransferBackoff(to zxid.ServerID) backoff {
+	var t roster.SnapshotRetry
+	e.members.roster.use(func(r *roster.Roster) { t = r.SnapshotRetryFor(to) })
 	return backoff{failures: t.Failures, at: time.Duration(t.Next)}
 }
 
-func (e *Engine) setTransferRetry(to zxid.ServerID, next backoff) {
-	t := roster.Transfer{Failures: next.failures, Next: roster.Nanos(next.at)}
-	e.members.roster.use(func(r *roster.Roster) { r.SetTransfer(to, t) })
+func (e *Engine) setSnapshotTransferBackoff(to zxid.ServerID, next backoff) {
+	t := roster.SnapshotRetry{Failures: next.failures, Next: roster.Nanos(next.at)}
+	e.members.roster.use(func(r *roster.Roster) { r.SetSnapshotRetry(to, t) })
 }
 
-func (e *Engine) transferEnded(to zxid.ServerID, err error) {
+func (e *Engine) onSnapshotTransferEnded(to zxid.ServerID, err error) {
 	if err == nil {
-		e.setTransferRetry(to, backoff{})
+		e.setSnapshotTransferBackoff(to, backoff{})
 		return
 	}
-	next := e.transferRetry(to)
+	next := e.snapshotTransferBackoff(to)
 	next.failed(e.host.Now(), transferRetryMin, transferRetryMax)
-	e.setTransferRetry(to, next)
+	e.setSnapshotTransferBackoff(to, next)
 	if next.worthLogging() {
 		e.opt.Log.Warn().Err(err).Uint32("server", uint32(to)).Int("failures", next.failures).
 			Msg("a snapshot was not sent to its end; if that goes on, see the other server's log")
 	}
 }
 
-// transferLeadershipForRecipients lets another server lead if followers wait for a snapshot that this server keeps
+// stepDownIfSnapshotsFail lets another server lead if followers wait for a snapshot that this server keeps
 // failing to write.
-func (e *Engine) transferLeadershipForRecipients() {
+func (e *Engine) stepDownIfSnapshotsFail() {
 	sending := &e.sending
 	now := e.host.Now()
 	if len(sending.waiting) == 0 || now < sending.leadershipTransferAt {

@@ -21,11 +21,11 @@ func TestSnapshotIsClosedAfterTheLoopEnds(t *testing.T) {
 			fsys.closed = 0
 
 			if loopEndsFirst {
-				m.e.Finish()
+				m.e.FinishDiskWork()
 			}
-			(&snapshotOpener{e: m.e, to: recipient{link: 7}}).Step()
+			(&snapshotOpener{e: m.e, to: snapshotRecipient{link: 7}}).Step()
 			if !loopEndsFirst {
-				m.e.Finish()
+				m.e.FinishDiskWork()
 			}
 			for _, w := range m.workers {
 				w.Step()

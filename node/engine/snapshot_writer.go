@@ -47,11 +47,11 @@ func (w *snapshotWriter) Step() worker.Next {
 		w.end(errStopping)
 		return worker.Next{State: worker.Done}
 	}
-	if !s.Taken() {
+	if !s.ImageComplete() {
 		w.e.state.RLock()
-		s.Take()
+		s.CopyNextChunk()
 		w.e.state.RUnlock()
-	} else if s.Lags() {
+	} else if s.MustWaitForLog() {
 		if w.e.log.space.logWaitsForSpace.Load() {
 			w.end(errLogNeedsSpace)
 			return worker.Next{State: worker.Done}
@@ -65,7 +65,7 @@ func (w *snapshotWriter) Step() worker.Next {
 	}
 	now := w.e.host.Now()
 	w.worked += now - start
-	if w.worked < paceWork || w.urgent.Load() || s.Behind() {
+	if w.worked < paceWork || w.urgent.Load() || s.CopyFallsBehind() {
 		return worker.Next{State: worker.Again}
 	}
 	pause := min(w.worked, pacePauseMax)
@@ -76,7 +76,7 @@ func (w *snapshotWriter) Step() worker.Next {
 func (w *snapshotWriter) releaseImage() {
 	w.e.state.Lock()
 	defer w.e.state.Unlock()
-	w.snapshot.Release()
+	w.snapshot.ReleaseImage()
 }
 
 // end releases the image of the tree, removes the file after an error, and reports to the event loop.

@@ -24,11 +24,11 @@ type snapshots struct {
 	multiSteps int64
 
 	// jitter is a random number that shifts the point at which the next snapshot is due. It is 0 from the start of a
-	// snapshot until considerSnapshot chooses the next value.
+	// snapshot until snapshotIfDue chooses the next value.
 	jitter int64
 
 	// saved is the size of the tree when the last snapshot began. It is zero before the first one since the start.
-	saved snapshotrule.Tree
+	saved snapshotrule.TreeSize
 
 	// countedAt is when snapshotIfQuiet last counted the log's records, and the field 'counted' is how many there were.
 	countedAt time.Duration
@@ -57,7 +57,7 @@ const recordsPerStep = 4
 
 // logSize is an amount of log. A multi counts as several Records, according to its steps, but as only one transaction.
 type logSize struct {
-	disk.Logged
+	disk.LogCounts
 	transactions int64
 }
 
@@ -65,15 +65,15 @@ type logSize struct {
 // started.
 func (e *Engine) replaySize() logSize {
 	snapshots := &e.snapshots
-	snapshots.multiSteps += e.state.Current().TakeMultiSteps()
-	logged := logSize{Logged: e.disk.Logged()}
+	snapshots.multiSteps += e.state.Current().TakeMultiOpCount()
+	logged := logSize{LogCounts: e.disk.LogCounts()}
 	logged.transactions = logged.Records
 	logged.Records += recordsPerStep * snapshots.multiSteps
 	return logged
 }
 
-// considerSnapshot starts a snapshot if enough was logged since the last one.
-func (e *Engine) considerSnapshot() {
+// snapshotIfDue starts a snapshot if enough was logged since the last one.
+func (e *Engine) snapshotIfDue() {
 	snapshots := &e.snapshots
 	logged := e.replaySize()
 	if snapshots.writer != nil {
@@ -84,7 +84,7 @@ func (e *Engine) considerSnapshot() {
 			snapshots.writer.urgent.Store(true)
 		}
 		// On a tight disk, the log must not use up its space first.
-		if snapshots.writer.reservation > 0 && e.disk.Room().SnapshotDue(4*bytes, snapshots.writer.treeBytes) {
+		if snapshots.writer.reservation > 0 && e.disk.SpaceGauge().SnapshotDue(4*bytes, snapshots.writer.treeBytes) {
 			snapshots.writer.urgent.Store(true)
 		}
 		return
@@ -102,7 +102,7 @@ func (e *Engine) retrySnapshot() {
 	if snapshots := &e.snapshots; snapshots.tooLarge > 0 {
 		snapshots.retryAt = 0
 		snapshots.neededRetry.at = 0
-		e.considerSnapshot()
+		e.snapshotIfDue()
 	}
 }
 
@@ -114,9 +114,9 @@ func (e *Engine) mayRetrySnapshot() bool {
 // failuresToReport is how many snapshots must fail in a row before the server reports that.
 const failuresToReport = 2
 
-// noteFailingSnapshots repeats a failed snapshot even if nothing is written, and publishes whether snapshots keep failing. It does
+// retryAndReportFailedSnapshots repeats a failed snapshot even if nothing is written, and publishes whether snapshots keep failing. It does
 // neither once no snapshot is due.
-func (e *Engine) noteFailingSnapshots() {
+func (e *Engine) retryAndReportFailedSnapshots() {
 	snapshots := &e.snapshots
 	if snapshots.failure == nil || !e.snapshotDue(e.replaySize(), false) {
 		e.health.snapshotFailure.Store(nil)
@@ -125,7 +125,7 @@ func (e *Engine) noteFailingSnapshots() {
 	if snapshots.neededRetry.failures >= failuresToReport {
 		e.health.snapshotFailure.Store(new(describeFailures(snapshots.neededRetry.failures, snapshots.failure)))
 	}
-	e.considerSnapshot()
+	e.snapshotIfDue()
 }
 
 // describeFailures leaves out the names of files, because anyone may read the result.
@@ -141,7 +141,7 @@ func describeFailures(count int, last error) string {
 func (e *Engine) snapshotDue(logged logSize, quiet bool) bool {
 	snapshots := &e.snapshots
 	rule := snapshotrule.State{
-		Settings:      snapshotrule.Log{Records: int64(e.opt.SnapshotRecords), Bytes: e.opt.SnapshotBytes},
+		Settings:      snapshotrule.LogSize{Records: int64(e.opt.SnapshotRecords), Bytes: e.opt.SnapshotBytes},
 		RecordsChosen: e.opt.SnapshotRecordsSet,
 		Stretch:       e.opt.SnapshotStretch,
 		Saved:         snapshots.saved,
@@ -149,17 +149,17 @@ func (e *Engine) snapshotDue(logged logSize, quiet bool) bool {
 		Quiet:         quiet,
 		Jitter:        snapshots.jitter,
 	}
-	replay := snapshotrule.Log{Records: logged.Records - snapshots.covered.Records, Bytes: logged.Bytes - snapshots.covered.Bytes}
-	if rule.Due(replay, logged.transactions-snapshots.covered.transactions) {
+	replay := snapshotrule.LogSize{Records: logged.Records - snapshots.covered.Records, Bytes: logged.Bytes - snapshots.covered.Bytes}
+	if rule.SnapshotDue(replay, logged.transactions-snapshots.covered.transactions) {
 		return true
 	}
-	gauge := e.disk.Room()
-	return gauge.SnapshotDue(replay.Bytes, e.state.Current().Tree.Bytes()) || e.DiskFull() && gauge.WorthTrimming(replay.Bytes)
+	gauge := e.disk.SpaceGauge()
+	return gauge.SnapshotDue(replay.Bytes, e.state.Current().Tree.Bytes()) || e.DiskFull() && gauge.IsSnapshotWorthFreeingLog(replay.Bytes)
 }
 
-func (e *Engine) treeSize() snapshotrule.Tree {
+func (e *Engine) treeSize() snapshotrule.TreeSize {
 	t := e.state.Current().Tree
-	return snapshotrule.Tree{Nodes: int64(t.NodeCount()), Bytes: t.DataBytes()}
+	return snapshotrule.TreeSize{Nodes: int64(t.NodeCount()), Bytes: t.DataBytes()}
 }
 
 // A quiet period is a second in which the server logs fewer than quietRecords records. Writes are then hardly batched,
@@ -178,7 +178,7 @@ func (e *Engine) snapshotIfQuiet() {
 	if elapsed < quietPeriod {
 		return
 	}
-	logged := e.disk.Logged().Records
+	logged := e.disk.LogCounts().Records
 	perSecond := float64(logged-snapshots.counted) / elapsed.Seconds()
 	snapshots.countedAt = e.lastTick
 	snapshots.counted = logged
@@ -193,9 +193,9 @@ func (e *Engine) snapshotIfQuiet() {
 	}
 }
 
-// needSnapshot starts a snapshot for a follower or in place of damaged files, unless one is being written or has just
+// requestSnapshot starts a snapshot for a follower or in place of damaged files, unless one is being written or has just
 // failed.
-func (e *Engine) needSnapshot() {
+func (e *Engine) requestSnapshot() {
 	if snapshots := &e.snapshots; snapshots.writer == nil && e.host.Now() >= snapshots.neededRetry.at {
 		e.startSnapshot()
 	}
@@ -210,16 +210,16 @@ func (e *Engine) startSnapshot() {
 	if writer.reservation == 0 {
 		e.host.Start("snapshot writer", writer)
 	} else {
-		e.askForReservation(writer)
+		e.requestSnapshotPreallocation(writer)
 	}
 }
 
-// renewSnapshot replaces a snapshot that has waited for a removal by one of the current state.
-func (e *Engine) renewSnapshot() {
+// restartWaitingSnapshot replaces a snapshot that has waited for a removal by one of the current state.
+func (e *Engine) restartWaitingSnapshot() {
 	urgent := e.snapshots.writer.urgent.Load()
 	writer := e.beginSnapshot()
 	writer.urgent.Store(urgent)
-	e.askForReservation(writer)
+	e.requestSnapshotPreallocation(writer)
 }
 
 // beginSnapshot takes the image, and returns the worker that will write it.
@@ -237,15 +237,17 @@ func (e *Engine) beginSnapshot() *snapshotWriter {
 		covers:   e.replaySize(),
 
 		treeBytes:   t.Bytes(),
-		reservation: e.disk.Room().Reservation(t.Bytes()),
+		reservation: e.disk.SpaceGauge().SnapshotPreallocationBytes(t.Bytes()),
 	}
 	e.state.Unlock()
 	return snapshots.writer
 }
 
-// Uncovered returns how many records were logged since the newest snapshot began, with a multi counted by its steps.
+// RecordsSinceSnapshot returns how many records were logged since the newest snapshot began, with a multi counted by its steps.
 // The event loop must not step at the same time.
-func (e *Engine) Uncovered() int64 { return e.replaySize().Records - e.snapshots.covered.Records }
+func (e *Engine) RecordsSinceSnapshot() int64 {
+	return e.replaySize().Records - e.snapshots.covered.Records
+}
 
 // snapshotDone handles the result of the snapshot writer.
 func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
@@ -258,29 +260,29 @@ func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 	if err != nil {
 		e.opt.Log.Error().Err(err).Stringer("zxid", z).Msg("could not write a snapshot; the last good one is kept")
 		snapshots.retryAt = e.host.Now() + snapshotRetry
-		e.Lack(err) // frees file descriptors if the server has run out of them
+		e.ShedIfExhausted(err) // frees file descriptors if the server has run out of them
 		snapshots.neededRetry.failed(e.host.Now(), time.Second, snapshotRetry)
-		if (vfs.LacksSpace(err) || errors.Is(err, errLogNeedsSpace)) && e.disk.Room().Protects() {
+		if (vfs.IsDiskFull(err) || errors.Is(err, errLogNeedsSpace)) && e.disk.SpaceGauge().ProtectionEnabled() {
 			snapshots.retryAt = snapshots.neededRetry.at // in the meantime, the log takes the space that is left
 			snapshots.tooLarge = writer.treeBytes
-			e.askForRemoval()
+			e.requestPurge()
 		}
-		e.abandonShortcuts()
+		e.fallBackToDiff()
 		if snapshots.neededRetry.failures > 1 {
-			e.transferLeadershipForRecipients()
+			e.stepDownIfSnapshotsFail()
 		}
 		return
 	}
 	snapshots.covered = writer.covers
 	snapshots.neededRetry = backoff{}
-	if o := e.opt.Observer; o != nil {
+	if o := e.opt.Hooks; o != nil {
 		o.SnapshotWritten(z, digest)
 	}
 	e.opt.Log.Info().Stringer("zxid", z).Msg("snapshot written")
-	e.disk.AskTrim()
+	e.disk.RequestPurge()
 	e.log.wake()
-	e.serveRecipients(z)
+	e.advanceSnapshotTransfers(z)
 	if writer.reservation > 0 {
-		e.considerSnapshot()
+		e.snapshotIfDue()
 	}
 }

@@ -56,7 +56,7 @@ func TestFailedSnapshotIsRetriedRarely(t *testing.T) {
 func TestNoSnapshotBeforeTheFirstRecord(t *testing.T) {
 	snapshots := 0
 	m := bootMachine(t, countingSnapshots(&snapshots, nil), nil, tableRow(1), tableRow(2), tableRow(3))
-	m.e.Post(m.e.needSnapshot)
+	m.e.Post(m.e.requestSnapshot)
 	m.run(time.Second)
 	if snapshots != 0 {
 		t.Errorf("%d snapshots on a server that has applied nothing, want none", snapshots)
@@ -118,7 +118,7 @@ func TestQuietPeriodStartsSnapshotEarly(t *testing.T) {
 	m.run(time.Second)
 	m.create(nodes)
 	m.run(TickEvery)
-	m.e.Post(m.e.needSnapshot)
+	m.e.Post(m.e.requestSnapshot)
 	m.run(3 * quietPeriod)
 
 	snapshots = 0
@@ -134,8 +134,8 @@ func TestQuietPeriodStartsSnapshotEarly(t *testing.T) {
 		t.Fatalf("%d snapshots under load, want none", snapshots)
 	}
 	m.run(3 * quietPeriod)
-	if snapshots != 1 || m.e.Uncovered() != 0 {
-		t.Errorf("%d snapshots in a quiet period with a long replay, and %d records to replay; want 1 and 0", snapshots, m.e.Uncovered())
+	if snapshots != 1 || m.e.RecordsSinceSnapshot() != 0 {
+		t.Errorf("%d snapshots in a quiet period with a long replay, and %d records to replay; want 1 and 0", snapshots, m.e.RecordsSinceSnapshot())
 	}
 }
 
@@ -206,7 +206,7 @@ func TestLeaderSendsTwoSnapshots(t *testing.T) {
 	follower, transport := bootMachine(t, vfs.NewMemory(), nil, tableRow(1), tableRow(2)), &peers{}
 	follower.e.SetTransport(transport)
 	const link = 7
-	follower.e.Do(func(r *replica.Replica) {
+	follower.e.RunInLoop(func(r *replica.Replica) {
 		r.Core().Follow(2)
 		r.Core().LinkUp(link, 2, zab.Incarnation{2})
 		r.Core().Step(link, &zab.Message{Kind: zab.NewEpoch, Epoch: z.Epoch(), Seq: 1})
@@ -239,17 +239,17 @@ func TestSnapshotsThatKeepFailingAreReported(t *testing.T) {
 	m.run(time.Second)
 	m.set(1000, 0)
 	m.run(snapshotRetry / 2)
-	require.Empty(t, m.e.Observations(), "one failure may be an accident")
+	require.Empty(t, m.e.Problems(), "one failure may be an accident")
 
 	m.run(snapshotRetry)
 	want := diagnosis.Observation{
 		Code:     diagnosis.SnapshotsFail,
 		Evidence: "its last 2 snapshots have failed (no space left on device), so its log only grows",
 	}
-	require.Equal(t, []diagnosis.Observation{want}, m.e.Observations())
+	require.Equal(t, []diagnosis.Observation{want}, m.e.Problems())
 
 	failure = nil
 	m.run(snapshotRetry)
-	require.Empty(t, m.e.Observations())
+	require.Empty(t, m.e.Problems())
 	require.NotZero(t, m.e.disk.NewestSnapshot())
 }

@@ -26,78 +26,78 @@ type spaceRequests struct {
 	logWaitsForSpace atomic.Bool
 }
 
-// limitTreeByDisks keeps the tree so small that the disks of a quorum can carry it. Followers know the limit too, because
+// updateDiskBasedTreeLimit keeps the tree so small that the disks of a quorum can carry it. Followers know the limit too, because
 // they explain refusals to operators, reconnect refused clients, and may lead next.
-func (e *Engine) limitTreeByDisks() {
+func (e *Engine) updateDiskBasedTreeLimit() {
 	var limit int64
-	if gauge := e.disk.Room(); gauge.Protects() {
+	if gauge := e.disk.SpaceGauge(); gauge.ProtectionEnabled() {
 		limit = e.replica.Election().QuorumTreeRoom(gauge.TreeBytesMax())
 	}
 	e.replica.SetDiskLimit(limit)
 	e.state.DiskLimit().Set(limit)
-	e.state.DiskLimit().SetFilledByOthers(e.disk.Room().IsFilledByOthers(e.state.Current().Tree.Bytes()))
+	e.state.DiskLimit().SetFilledByOthers(e.disk.SpaceGauge().IsFilledByOthers(e.state.Current().Tree.Bytes()))
 }
 
-// askForSpaceToReceive lets the log writer make space for the sender's next attempt, if err is a lack of space. Any goroutine
+// requestSpaceForIncomingSnapshot lets the log writer make space for the sender's next attempt, if err is a lack of space. Any goroutine
 // may call it.
-func (e *Engine) askForSpaceToReceive(size int64, err error) {
-	if vfs.LacksSpace(err) && e.disk.Room().Protects() {
+func (e *Engine) requestSpaceForIncomingSnapshot(size int64, err error) {
+	if vfs.IsDiskFull(err) && e.disk.SpaceGauge().ProtectionEnabled() {
 		e.log.space.transferBytes.Store(size)
 		e.log.wake()
 	}
 }
 
-// askForReservation lets the log writer allocate the file of a snapshot, and then start its writer.
-func (e *Engine) askForReservation(writer *snapshotWriter) {
+// requestSnapshotPreallocation lets the log writer allocate the file of a snapshot, and then start its writer.
+func (e *Engine) requestSnapshotPreallocation(writer *snapshotWriter) {
 	e.log.space.snapshot.Store(writer)
 	e.log.space.writing.Store(uint64(writer.snapshot.Zxid()))
 	e.log.wake()
 }
 
-// askForRemoval lets the log writer free some space, if there is anything that it can give up.
-func (e *Engine) askForRemoval() {
+// requestPurge lets the log writer free some space, if there is anything that it can give up.
+func (e *Engine) requestPurge() {
 	e.log.space.removal.Store(true)
 	e.log.wake()
 }
 
 // serveSpaceRequests does the next piece of work for the requests, and reports whether there was any.
 func (w *logWriter) serveSpaceRequests() bool {
-	if w.finishRemoval() {
+	if w.finishPurge() {
 		if w.placeholder != nil {
-			w.e.Post(w.e.renewSnapshot)
+			w.e.Post(w.e.restartWaitingSnapshot)
 		}
 		return true
 	}
 	if writer := w.space.snapshot.Swap(nil); writer != nil {
-		w.reserveSnapshot(writer)
+		w.preallocateSnapshot(writer)
 		return true
 	}
-	if w.removing() || w.placeholder != nil {
+	if w.isPurging() || w.placeholder != nil {
 		return false
 	}
 	if size := w.space.transferBytes.Swap(0); size != 0 {
-		if w.allocateOrWait(func() error { return w.e.disk.CanReceive(size) }) {
+		if w.allocateOrWait(func() error { return w.e.disk.CheckSpaceForSnapshot(size) }) {
 			w.space.transferBytes.CompareAndSwap(0, size)
 		}
 		return true
 	}
 	if w.space.removal.Swap(false) {
-		if !w.dropSpare() {
-			w.beginRemoval()
+		if !w.removeUnusedFile() {
+			w.beginPurge()
 		}
 		return true
 	}
 	return false
 }
 
-// reserveSnapshot allocates the file of a snapshot, and starts its writer. The reservation is only an estimate, so the snapshot
+// preallocateSnapshot allocates the file of a snapshot, and starts its writer. The reservation is only an estimate, so the snapshot
 // may succeed without it. It reports any other error itself.
 //
 // If a removal must come first, the file only keeps its space, and a new snapshot takes its place afterwards. This one would not
 // cover the log that is written in the meantime, and in a flood that log can take the space of all later snapshots.
-func (w *logWriter) reserveSnapshot(writer *snapshotWriter) {
-	w.dropPlaceholder()
-	if w.allocateOrWait(func() error { return writer.snapshot.Reserve(writer.reservation) }) {
+func (w *logWriter) preallocateSnapshot(writer *snapshotWriter) {
+	w.releasePlaceholderFile()
+	if w.allocateOrWait(func() error { return writer.snapshot.Preallocate(writer.reservation) }) {
 		writer.releaseImage()
 		w.placeholder = writer.snapshot
 		return
@@ -106,31 +106,31 @@ func (w *logWriter) reserveSnapshot(writer *snapshotWriter) {
 	w.e.host.Start("snapshot writer", writer)
 }
 
-func (w *logWriter) dropPlaceholder() {
+func (w *logWriter) releasePlaceholderFile() {
 	if w.placeholder != nil {
 		_ = w.placeholder.Abort() // if the file stays, the next start removes it
 		w.placeholder = nil
 	}
 }
 
-// awaitsRenewal reports whether a removal has freed space for a snapshot that the event loop is about to begin.
-func (w *logWriter) awaitsRenewal() bool { return w.placeholder != nil && !w.removing() }
+// awaitsSnapshotRestart reports whether a removal has freed space for a snapshot that the event loop is about to begin.
+func (w *logWriter) awaitsSnapshotRestart() bool { return w.placeholder != nil && !w.isPurging() }
 
 // allocateOrWait frees space until an allocation succeeds, or until nothing is left to free. It returns true if the caller should
 // try again after the removal that is now running.
 func (w *logWriter) allocateOrWait(allocate func() error) (wait bool) {
-	for !w.e.stopping.Load() && vfs.LacksSpace(allocate()) {
-		if !w.dropSpare() {
-			return w.beginRemoval()
+	for !w.e.stopping.Load() && vfs.IsDiskFull(allocate()) {
+		if !w.removeUnusedFile() {
+			return w.beginPurge()
 		}
 	}
 	return false
 }
 
-// yieldsToNextSnapshot reports whether a snapshot waits for its space, or whether one has just been completed, and the event
+// leavesSpaceForSnapshot reports whether a snapshot waits for its space, or whether one has just been completed, and the event
 // loop has not yet decided whether the next one is due. That one has the first claim to the space of the outdated files: without
 // it, the log could fill the disk for good.
-func (w *logWriter) yieldsToNextSnapshot() bool {
+func (w *logWriter) leavesSpaceForSnapshot() bool {
 	writing := w.space.writing.Load()
 	justCompleted := writing != 0 && writing == uint64(w.e.disk.NewestSnapshot())
 	return justCompleted || w.space.snapshot.Load() != nil || w.placeholder != nil

@@ -19,16 +19,16 @@ import (
 // trace', the Recorder also gets the message's operations and paths. Neither gets a message's bytes, which hold the
 // clients' data.
 
-// tracing reports whether anyone wants to see messages. Callers ask once for a whole batch, so that a server usually
+// isTracing reports whether anyone wants to see messages. Callers ask once for a whole batch, so that a server usually
 // pays nothing per message.
-func (e *Engine) tracing() bool { return e.logsMessages() || e.Recorder.Watched() }
+func (e *Engine) isTracing() bool { return e.logsMessages() || e.Recorder.Watched() }
 
 func (e *Engine) logsMessages() bool {
 	return e.opt.Log.GetLevel() <= zerolog.TraceLevel && zerolog.GlobalLevel() <= zerolog.TraceLevel
 }
 
-// traced returns the description of a message, with the fields that all kinds of message have.
-func (e *Engine) traced(name string, from, to zxid.ServerID) tracing.Message {
+// newTraceMessage returns the description of a message, with the fields that all kinds of message have.
+func (e *Engine) newTraceMessage(name string, from, to zxid.ServerID) tracing.Message {
 	return tracing.Message{
 		From:     uint32(from),
 		To:       uint32(to),
@@ -65,23 +65,23 @@ func (e *Engine) traceReceived(link zab.LinkID, messages []*zab.Message) {
 }
 
 func (e *Engine) traceElection(from, to zxid.ServerID, m *election.Message) {
-	t := e.traced(m.Kind.String(), from, to)
+	t := e.newTraceMessage(m.Kind.String(), from, to)
 	t.Zxid = uint64(m.Last)
 	t.Periodic = m.Kind == election.Heartbeat
 	e.logMessage(&t, "leader", int(m.Leader))
 	// The transport drops messages for a server that is down. So record a sent message only if its receiver is
 	// connected. If a message that was left out arrives all the same, its receiver records it.
-	if e.Recorder.Watched() && (t.Received || e.peers.Hears(to)) {
+	if e.Recorder.Watched() && (t.Received || e.peers.IsConnected(to)) {
 		e.Recorder.Add(&t)
 	}
 }
 
 func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
-	t := e.traced(replica.KindName(m.Kind), from, to)
+	t := e.newTraceMessage(replica.KindName(m.Kind), from, to)
 	t.Periodic = isPeriodic(m.Kind)
 	records := e.Recorder.Records(t.Periodic)
 	if records || e.logsMessages() {
-		t.Zxid = uint64(e.subjectOf(m))
+		t.Zxid = uint64(e.zxidOfMessage(m))
 		describeRecords(&t, m.Runs)
 		e.logMessage(&t, "records", t.Transactions)
 	}
@@ -98,7 +98,7 @@ func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
 }
 
 func (e *Engine) traceSnapshot(from, to zxid.ServerID, z zxid.Zxid) {
-	t := e.traced("snapshot", from, to)
+	t := e.newTraceMessage("snapshot", from, to)
 	t.Zxid = uint64(z)
 	e.logMessage(&t, "", 0)
 	if e.Recorder.Watched() && from != 0 {
@@ -117,8 +117,8 @@ func isPeriodic(k zab.Kind) bool {
 	return false
 }
 
-// subjectOf returns the zxid that a message without records is about. A message about an epoch has counter 0.
-func (e *Engine) subjectOf(m *zab.Message) zxid.Zxid {
+// zxidOfMessage returns the zxid that a message without records is about. A message about an epoch has counter 0.
+func (e *Engine) zxidOfMessage(m *zab.Message) zxid.Zxid {
 	subject := max(m.Zxid, m.Commit)
 	switch {
 	case m.Kind == zab.NackEpoch:

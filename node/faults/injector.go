@@ -106,15 +106,15 @@ func (f Faults) SessionTimeout() time.Duration {
 // delayedMax is the number of delayed messages above which a link is closed.
 const delayedMax = 20_000
 
-// delayed is a message that is held back. Later messages of its link in the same direction wait too, unless skipsQueue
+// delayed is a message that is held back. Later messages of its link in the same direction wait too, unless isKeepAlive
 // or overtakes lets them pass.
 type delayed struct {
 	due time.Time
 	m   zab.Message
 }
 
-// delayOut returns the delay of a message that this server sends.
-func (f *Faults) delayOut(m *zab.Message) time.Duration {
+// sendDelay returns the delay of a message that this server sends.
+func (f *Faults) sendDelay(m *zab.Message) time.Duration {
 	switch m.Kind {
 	case zab.Proposal:
 		if len(m.Runs) > 0 {
@@ -129,8 +129,8 @@ func (f *Faults) delayOut(m *zab.Message) time.Duration {
 	return 0
 }
 
-// delayIn returns the delay of a message that this server receives.
-func (f *Faults) delayIn(m *zab.Message) time.Duration {
+// receiveDelay returns the delay of a message that this server receives.
+func (f *Faults) receiveDelay(m *zab.Message) time.Duration {
 	if isCommit(m) {
 		return f.Commit
 	}
@@ -140,35 +140,35 @@ func (f *Faults) delayIn(m *zab.Message) time.Duration {
 // isCommit reports whether a message lets its receiver commit.
 func isCommit(m *zab.Message) bool { return m.Kind == zab.Acknowledge || m.Kind == zab.Commit }
 
-// direction holds the delayed messages of one direction.
-type direction struct {
+// delayQueue holds the delayed messages of one direction.
+type delayQueue struct {
 	mu    sync.Mutex
 	links map[zab.LinkID][]delayed
 	pass  func(zab.LinkID, []zab.Message)
 }
 
-// skipsQueue reports whether a message only shows that its sender is alive. Such messages do not wait behind others, so
+// isKeepAlive reports whether a message only shows that its sender is alive. Such messages do not wait behind others, so
 // that a delayed phase of the broadcast is not mistaken for a lost connection.
-func skipsQueue(m *zab.Message) bool {
+func isKeepAlive(m *zab.Message) bool {
 	return m.Kind == zab.Ping || m.Kind == zab.Pong || m.Kind == zab.Arriving || m.Kind == replica.SessionTouch ||
 		m.Kind == zab.ReadRequest || m.Kind == zab.ReadGrant // clients confirm a SessionTouch with these
 }
 
-// overtakes reports whether m is a proposal and the queue holds only commits. A proposal does not depend on them, and
+// mayOvertake reports whether m is a proposal and the queue holds only commits. A proposal does not depend on them, and
 // would get their delay if it waited.
-func overtakes(m *zab.Message, queue []delayed) bool {
+func mayOvertake(m *zab.Message, queue []delayed) bool {
 	return m.Kind == zab.Proposal && !slices.ContainsFunc(queue, func(d delayed) bool { return !isCommit(&d.m) })
 }
 
 // passOrDelay passes messages on, or keeps them if they must wait.
-func (d *direction) passOrDelay(id zab.LinkID, messages []zab.Message, delay func(*zab.Message) time.Duration) {
+func (d *delayQueue) passOrDelay(id zab.LinkID, messages []zab.Message, delay func(*zab.Message) time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
 	var passed []zab.Message
 	for _, m := range messages {
 		queue, wait := d.links[id], delay(&m)
-		if skipsQueue(&m) || wait == 0 && (len(queue) == 0 || overtakes(&m, queue)) {
+		if isKeepAlive(&m) || wait == 0 && (len(queue) == 0 || mayOvertake(&m, queue)) {
 			passed = append(passed, m)
 			continue
 		}
@@ -184,7 +184,7 @@ func (d *direction) passOrDelay(id zab.LinkID, messages []zab.Message, delay fun
 }
 
 // release passes on messages whose delay is over. It returns the links with too many delayed messages.
-func (d *direction) release(now time.Time) (overflowed []zab.LinkID) {
+func (d *delayQueue) release(now time.Time) (overflowed []zab.LinkID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for id, queue := range d.links {
@@ -206,7 +206,7 @@ func (d *direction) release(now time.Time) (overflowed []zab.LinkID) {
 	return overflowed
 }
 
-func (d *direction) forget(id zab.LinkID) {
+func (d *delayQueue) forget(id zab.LinkID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.links, id)
@@ -226,7 +226,7 @@ type Injector struct {
 	mu      sync.Mutex
 	current Faults
 	paused  atomic.Bool
-	in, out direction
+	in, out delayQueue
 	lossy   sync.Map // the links that have lost a message
 	synced  sync.Map // by link: the last zxid of the follower's recovery; set once the leader has sent up_to_date
 }
@@ -234,23 +234,23 @@ type Injector struct {
 // New returns an injector in front of an event loop. Join adds the transport.
 func New(f Faults, h peer.Handler) *Injector {
 	i := &Injector{loop: h, current: f}
-	i.in = direction{links: make(map[zab.LinkID][]delayed), pass: func(id zab.LinkID, m []zab.Message) {
+	i.in = delayQueue{links: make(map[zab.LinkID][]delayed), pass: func(id zab.LinkID, m []zab.Message) {
 		pointers := make([]*zab.Message, len(m))
 		for k := range m {
 			pointers[k] = &m[k]
 		}
-		h.Messages(id, pointers)
+		h.OnMessages(id, pointers)
 	}}
-	i.out = direction{links: make(map[zab.LinkID][]delayed),
+	i.out = delayQueue{links: make(map[zab.LinkID][]delayed),
 		pass: func(id zab.LinkID, m []zab.Message) { i.transport.Send(id, m) }}
 	return i
 }
 
-// Join connects the injector to the transport. It must be called before anything is sent.
-func (i *Injector) Join(p engine.Peers) { i.transport = p }
+// SetTransport connects the injector to the transport. It must be called before anything is sent.
+func (i *Injector) SetTransport(p engine.Peers) { i.transport = p }
 
-// Now returns the current faults.
-func (i *Injector) Now() Faults {
+// Current returns the current faults.
+func (i *Injector) Current() Faults {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	return i.current
@@ -296,26 +296,26 @@ func (i *Injector) release(now time.Time) {
 
 // SendElection implements engine.Peers.
 func (i *Injector) SendElection(to zxid.ServerID, m *election.Message) {
-	if !i.Now().Drop {
+	if !i.Current().Drop {
 		i.transport.SendElection(to, m)
 	}
 }
 
 // Send implements engine.Peers.
 func (i *Injector) Send(id zab.LinkID, m []zab.Message) {
-	if f := i.Now(); !i.drops(id, f) {
-		i.out.passOrDelay(id, m, i.afterRecovery(id, f.delayOut))
+	if f := i.Current(); !i.shouldDrop(id, f) {
+		i.out.passOrDelay(id, m, i.delayOnlyAfterCatchUp(id, f.sendDelay))
 	}
 }
 
-// afterRecovery wraps a function that computes delays, so that the messages with which a follower catches up on this
+// delayOnlyAfterCatchUp wraps a function that computes delays, so that the messages with which a follower catches up on this
 // link are not delayed. The returned function must see every message of the link, to notice when the recovery ends.
-func (i *Injector) afterRecovery(id zab.LinkID, delay func(*zab.Message) time.Duration) func(*zab.Message) time.Duration {
+func (i *Injector) delayOnlyAfterCatchUp(id zab.LinkID, delay func(*zab.Message) time.Duration) func(*zab.Message) time.Duration {
 	return func(m *zab.Message) time.Duration {
 		if m.Kind == zab.UpToDate {
 			i.synced.Store(id, m.Zxid)
 		}
-		end, synced := i.recoveryEnd(id)
+		end, synced := i.catchUpEnd(id)
 		if !synced || i.paused.Load() || isCommit(m) && m.Zxid <= end {
 			return 0
 		}
@@ -323,15 +323,15 @@ func (i *Injector) afterRecovery(id zab.LinkID, delay func(*zab.Message) time.Du
 	}
 }
 
-func (i *Injector) recoveryEnd(id zab.LinkID) (end zxid.Zxid, known bool) {
+func (i *Injector) catchUpEnd(id zab.LinkID) (end zxid.Zxid, known bool) {
 	value, _ := i.synced.Load(id)
 	end, known = value.(zxid.Zxid)
 	return end, known
 }
 
-// drops reports whether a link's messages must be dropped. A link must not continue after it has lost messages, so this
+// shouldDrop reports whether a link's messages must be dropped. A link must not continue after it has lost messages, so this
 // method closes such a link once the fault is turned off.
-func (i *Injector) drops(id zab.LinkID, f Faults) bool {
+func (i *Injector) shouldDrop(id zab.LinkID, f Faults) bool {
 	if f.Drop {
 		i.lossy.Store(id, true)
 		return true
@@ -348,21 +348,21 @@ func (i *Injector) SendNow(id zab.LinkID, m []zab.Message) { i.Send(id, m) }
 
 // ElectionMessage implements peer.Handler.
 func (i *Injector) ElectionMessage(m *election.Message) {
-	if !i.Now().Drop {
+	if !i.Current().Drop {
 		i.loop.ElectionMessage(m)
 	}
 }
 
-// Messages implements peer.Handler.
-func (i *Injector) Messages(id zab.LinkID, messages []*zab.Message) {
-	f := i.Now()
-	if i.drops(id, f) {
+// OnMessages implements peer.Handler.
+func (i *Injector) OnMessages(id zab.LinkID, messages []*zab.Message) {
+	f := i.Current()
+	if i.shouldDrop(id, f) {
 		return
 	}
-	delay := i.afterRecovery(id, f.delayIn)
+	delay := i.delayOnlyAfterCatchUp(id, f.receiveDelay)
 	for _, m := range messages {
 		parts := []zab.Message{*m}
-		end, synced := i.recoveryEnd(id)
+		end, synced := i.catchUpEnd(id)
 		if f.Commit > 0 && synced && (m.Kind == zab.Ping || m.Kind == zab.Proposal) && m.Commit > end {
 			// Split off the commit that the message carries, and delay it as a message of its own.
 			parts[0].Commit = end

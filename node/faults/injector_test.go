@@ -43,10 +43,10 @@ func TestParse(t *testing.T) {
 func TestDelayedMessagesKeepOrder(t *testing.T) {
 	f := Faults{Propose: time.Hour, Acknowledge: time.Minute}
 	var passed []zab.Message
-	out := direction{links: make(map[zab.LinkID][]delayed), pass: func(_ zab.LinkID, m []zab.Message) { passed = append(passed, m...) }}
+	out := delayQueue{links: make(map[zab.LinkID][]delayed), pass: func(_ zab.LinkID, m []zab.Message) { passed = append(passed, m...) }}
 	send := func(id zab.LinkID, m zab.Message) bool {
 		before := len(passed)
-		out.passOrDelay(id, []zab.Message{m}, f.delayOut)
+		out.passOrDelay(id, []zab.Message{m}, f.sendDelay)
 		return len(passed) > before
 	}
 	records := [][]byte{{1}}
@@ -95,22 +95,22 @@ func (c *closeRecorder) CloseLink(id zab.LinkID) { c.closed = append(c.closed, i
 
 type discardingHandler struct{ peer.Handler }
 
-func (discardingHandler) Messages(zab.LinkID, []*zab.Message) {}
+func (discardingHandler) OnMessages(zab.LinkID, []*zab.Message) {}
 
 // TestTooManyDelayedMessagesCloseLink, in both directions.
 func TestTooManyDelayedMessagesCloseLink(t *testing.T) {
 	i, p := New(Faults{Acknowledge: time.Hour, Commit: time.Hour}, discardingHandler{}), &closeRecorder{}
-	i.Join(p)
+	i.SetTransport(p)
 	var out []zab.Message
 	var in []*zab.Message
 	for range delayedMax + 1 {
 		out, in = append(out, zab.Message{Kind: zab.Acknowledge, Zxid: 1}), append(in, &zab.Message{Kind: zab.Commit, Zxid: 1})
 	}
 	for _, id := range []zab.LinkID{1, 2, 3} {
-		i.Messages(id, []*zab.Message{{Kind: zab.UpToDate}})
+		i.OnMessages(id, []*zab.Message{{Kind: zab.UpToDate}})
 	}
 	i.Send(1, out)
-	i.Messages(2, in)
+	i.OnMessages(2, in)
 	i.Send(3, out[:delayedMax])
 	if i.release(time.Now()); !slices.Equal(p.closed, []zab.LinkID{1, 2}) {
 		t.Errorf("closed links %v, want 1 and 2", p.closed)
@@ -122,7 +122,7 @@ type messageRecorder struct {
 	got []zab.Message
 }
 
-func (r *messageRecorder) Messages(_ zab.LinkID, messages []*zab.Message) {
+func (r *messageRecorder) OnMessages(_ zab.LinkID, messages []*zab.Message) {
 	for _, m := range messages {
 		r.got = append(r.got, *m)
 	}
@@ -131,7 +131,7 @@ func (r *messageRecorder) Messages(_ zab.LinkID, messages []*zab.Message) {
 func TestDelaysSpareRecovery(t *testing.T) {
 	follower := &messageRecorder{}
 	i := New(Faults{Commit: time.Hour}, follower)
-	i.Messages(1, []*zab.Message{
+	i.OnMessages(1, []*zab.Message{
 		{Kind: zab.Proposal, Commit: 3},
 		{Kind: zab.UpToDate, Zxid: 5},
 		{Kind: zab.Commit, Zxid: 5},

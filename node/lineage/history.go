@@ -42,8 +42,8 @@ type History struct {
 	Ends []Record
 }
 
-// Through returns what one record tells about the history that ends with it.
-func Through(r Record) History {
+// HistoryEndingAt returns what one record tells about the history that ends with it.
+func HistoryEndingAt(r Record) History {
 	return History{Start: zxid.New(r.Zxid.Epoch(), 0), Ends: []Record{r}}
 }
 
@@ -55,7 +55,7 @@ func (h History) Contains(r Record) Verdict {
 	}
 	own := h.Find(r.Zxid)
 	switch {
-	case !h.Covers(r):
+	case !h.HasZxidOf(r):
 		return No
 	case own.ID == 0 || r.ID == 0:
 		return Unknown
@@ -65,9 +65,9 @@ func (h History) Contains(r Record) Verdict {
 	return Yes
 }
 
-// Covers reports whether the history has a record with the cluster and the zxid of r. That is r,
+// HasZxidOf reports whether the history has a record with the cluster and the zxid of r. That is r,
 // unless disks were rolled back.
-func (h History) Covers(r Record) bool {
+func (h History) HasZxidOf(r Record) bool {
 	own := h.Find(r.Zxid)
 	isOtherCluster := own.Cluster != 0 && r.Cluster != 0 && own.Cluster != r.Cluster
 	return own.Zxid != 0 && !isOtherCluster
@@ -82,9 +82,9 @@ func (h History) Find(z zxid.Zxid) Record {
 	return Record{h.Ends[i].Cluster, z, h.Ends[i].ID}
 }
 
-// LastIdentified returns the last record whose epoch has an id, or the zero value. Later epochs
+// LastWithEpochID returns the last record whose epoch has an id, or the zero value. Later epochs
 // have no transactions, unless an earlier release has led them.
-func (h History) LastIdentified() Record {
+func (h History) LastWithEpochID() Record {
 	for _, end := range slices.Backward(h.Ends) {
 		if end.ID != 0 {
 			return end

@@ -14,8 +14,8 @@ func at(cluster Cluster, epoch zxid.Epoch, counter uint32, id ID) Record {
 }
 
 func TestContains(t *testing.T) {
-	list := List{IDs: map[zxid.Epoch]ID{2: 22, 5: 55}}
-	h := list.OfLog(1, []record.Span{{Epoch: 2, Last: 9}, {Epoch: 3, Last: 4}, {Epoch: 5, Last: 7}, {Epoch: 6}})
+	list := EpochList{IDs: map[zxid.Epoch]ID{2: 22, 5: 55}}
+	h := list.LogHistory(1, []record.Span{{Epoch: 2, Last: 9}, {Epoch: 3, Last: 4}, {Epoch: 5, Last: 7}, {Epoch: 6}})
 	for r, want := range map[Record]Verdict{
 		at(1, 2, 9, 22):  Yes,
 		at(0, 5, 1, 55):  Yes,
@@ -31,35 +31,35 @@ func TestContains(t *testing.T) {
 	} {
 		require.Equal(t, want, h.Contains(r), "%+v", r)
 	}
-	require.Equal(t, at(1, 5, 7, 55), h.LastIdentified())
+	require.Equal(t, at(1, 5, 7, 55), h.LastWithEpochID())
 }
 
 func TestHistoryJudgesOnlyWhatItKnows(t *testing.T) {
-	h := Through(at(0, 2, 9, 22))
+	h := HistoryEndingAt(at(0, 2, 9, 22))
 	require.Equal(t, Yes, h.Contains(at(1, 2, 5, 22)), "an unknown cluster is no other one")
 	h.Start = zxid.New(2, 6)
-	require.False(t, h.Covers(at(1, 2, 5, 22)), "an import has replaced that record's znodes")
+	require.False(t, h.HasZxidOf(at(1, 2, 5, 22)), "an import has replaced that record's znodes")
 	require.Equal(t, Unknown, History{}.Contains(Record{}))
 }
 
 func TestElectionIsNoRestore(t *testing.T) {
-	list := List{IDs: map[zxid.Epoch]ID{1: 11}}
-	log := list.OfLog(1, []record.Span{{Epoch: 1, Last: 50}, {Epoch: RestoredEpochs, Last: 8}})
-	require.Equal(t, Yes, list.OfTree(log).Contains(at(1, 1, 20, 11)))
+	list := EpochList{IDs: map[zxid.Epoch]ID{1: 11}}
+	log := list.LogHistory(1, []record.Span{{Epoch: 1, Last: 50}, {Epoch: RestoredEpochs, Last: 8}})
+	require.Equal(t, Yes, list.TreeHistory(log).Contains(at(1, 1, 20, 11)))
 }
 
 func TestZnodesContinueTheSourceOfARestore(t *testing.T) {
-	list := List{IDs: map[zxid.Epoch]ID{1: 11, 1200: 12}}
-	log := list.OfLog(1, []record.Span{{Epoch: 1, Last: 50}, {Epoch: 1200, Last: 8}})
+	list := EpochList{IDs: map[zxid.Epoch]ID{1: 11, 1200: 12}}
+	log := list.LogHistory(1, []record.Span{{Epoch: 1, Last: 50}, {Epoch: 1200, Last: 8}})
 	own, ofSource, later := at(1, 1, 20, 11), at(2, 1, 20, 21), at(1, 1200, 8, 12)
 	verdicts := func() []Verdict {
-		h := Parse(list.Bytes()).OfTree(log)
+		h := Parse(list.Bytes()).TreeHistory(log)
 		return []Verdict{h.Contains(own), h.Contains(ofSource), h.Contains(later)}
 	}
 	require.Equal(t, []Verdict{Unknown, Unknown, Yes}, verdicts(), "only the jump shows the restore")
 	list.Replaced = zxid.New(1200, 2)
 	require.Equal(t, []Verdict{Unknown, Unknown, Yes}, verdicts(), "an import has no source")
-	list.Source = Through(at(2, 1, 30, 21))
+	list.Source = HistoryEndingAt(at(2, 1, 30, 21))
 	require.Equal(t, []Verdict{No, Yes, Yes}, verdicts())
 	require.Equal(t, Yes, log.Contains(own), "a follower that was down during the restore has not diverged")
 
@@ -68,7 +68,7 @@ func TestZnodesContinueTheSourceOfARestore(t *testing.T) {
 }
 
 func TestListForgetsTheOldestEpochs(t *testing.T) {
-	list := List{IDs: map[zxid.Epoch]ID{}, Replaced: zxid.New(9000, 1)}
+	list := EpochList{IDs: map[zxid.Epoch]ID{}, Replaced: zxid.New(9000, 1)}
 	for e := zxid.Epoch(1); e <= epochsMax+1; e++ {
 		list.IDs[e] = ID(e)
 		list.Source.Ends = append(list.Source.Ends, at(0xabcdef01, e, 5, ID(e)))

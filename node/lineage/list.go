@@ -11,12 +11,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// List is the content of the znode at Path. As text, it has a line for each fact:
+// EpochList is the content of the znode at Path. As text, it has a line for each fact:
 //
 //	epoch 7 9f86d081884c7d65                      an epoch of this cluster, and its id
-//	replaced 0x100000003 0x100000000              List.Replaced, and the Start of List.Source
-//	source 5e884898 0x30000002a 2c26b46b68ffc68f  an end of List.Source: cluster, zxid and id
-type List struct {
+//	replaced 0x100000003 0x100000000              EpochList.Replaced, and the Start of EpochList.Source
+//	source 5e884898 0x30000002a 2c26b46b68ffc68f  an end of EpochList.Source: cluster, zxid and id
+type EpochList struct {
 	IDs map[zxid.Epoch]ID
 	// Replaced is the record that finished the last restore or import; 0 if none is known.
 	Replaced zxid.Zxid
@@ -33,9 +33,9 @@ const (
 	epochsMax = 1000
 )
 
-// Parse is the inverse of List.Bytes. It skips lines that it does not understand.
-func Parse(data []byte) List {
-	l := List{IDs: map[zxid.Epoch]ID{}}
+// Parse is the inverse of EpochList.Bytes. It skips lines that it does not understand.
+func Parse(data []byte) EpochList {
+	l := EpochList{IDs: map[zxid.Epoch]ID{}}
 	for line := range strings.Lines(string(data)) {
 		scan := func(format string, values ...any) bool {
 			_, err := fmt.Sscanf(line, format, values...)
@@ -57,7 +57,7 @@ func Parse(data []byte) List {
 }
 
 // Bytes returns the list as text. It leaves out the oldest epochs if there are too many.
-func (l List) Bytes() (text []byte) {
+func (l EpochList) Bytes() (text []byte) {
 	for _, epoch := range newest(slices.Sorted(maps.Keys(l.IDs))) {
 		text = fmt.Appendf(text, epochLine, uint32(epoch), l.IDs[epoch])
 	}
@@ -94,8 +94,8 @@ func withEpoch(text []byte, epoch zxid.Epoch, id ID) []byte {
 
 func newest[T any](epochs []T) []T { return epochs[max(0, len(epochs)-epochsMax):] }
 
-// OfLog returns the history of a cluster's records, which have this epoch vector.
-func (l List) OfLog(cluster Cluster, spans []record.Span) (h History) {
+// LogHistory returns the history of a cluster's records, which have this epoch vector.
+func (l EpochList) LogHistory(cluster Cluster, spans []record.Span) (h History) {
 	for _, span := range spans {
 		h.Ends = append(h.Ends, Record{cluster, zxid.New(span.Epoch, span.Last), l.IDs[span.Epoch]})
 	}
@@ -108,9 +108,9 @@ func (l List) OfLog(cluster Cluster, spans []record.Span) (h History) {
 // RestoredEpochs is the least number of epochs that a restore skips.
 const RestoredEpochs = 1000
 
-// OfTree returns the history of the znodes, given that of the log. They differ after a restore: the
+// TreeHistory returns the history of the znodes, given that of the log. They differ after a restore: the
 // log still has the earlier records, but the znodes continue the restore's source.
-func (l List) OfTree(log History) History {
+func (l EpochList) TreeHistory(log History) History {
 	// Earlier releases, and interrupted commands, do not record a restore. Only its jump shows it.
 	for i := len(log.Ends) - 1; i > 0; i-- {
 		before, after := log.Ends[i-1].Zxid.Epoch(), log.Ends[i].Zxid.Epoch()

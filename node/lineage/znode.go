@@ -10,20 +10,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Path is the znode with the List. It is below /zookeeper/config, so copies of the tree leave it out.
+// Path is the znode with the EpochList. It is below /zookeeper/config, so copies of the tree leave it out.
 // Writers delete and create it, because a version above 0 makes a server's directory count as used.
 const Path = tree.PathEpochs
 
 // ACL returns the ACL of that znode.
-func ACL() []wire.ACL { return []wire.ACL{wire.WorldAnyone(wire.PermRead), roster.ServersOnly()} }
+func ACL() []wire.ACL { return []wire.ACL{wire.WorldAnyone(wire.PermRead), roster.SuperUserOnlyACL()} }
 
 // Read returns the list of a tree.
-func Read(t *tree.Tree) List {
-	text, _ := textIn(t)
+func Read(t *tree.Tree) EpochList {
+	text, _ := readEpochList(t)
 	return Parse(text)
 }
 
-func textIn(t *tree.Tree) (text []byte, exists bool) {
+func readEpochList(t *tree.Tree) (text []byte, exists bool) {
 	for path, data := range t.WithPrefix(Path) {
 		if path == Path {
 			return slices.Clone(data), true
@@ -32,9 +32,9 @@ func textIn(t *tree.Tree) (text []byte, exists bool) {
 	return nil, false
 }
 
-// Identify returns the body of the multi that adds an epoch's id to the list of a tree.
-func Identify(t *tree.Tree, epoch zxid.Epoch, id ID) (body []byte) {
-	text, exists := textIn(t)
+// EpochIDMulti returns the body of the multi that adds an epoch's id to the list of a tree.
+func EpochIDMulti(t *tree.Tree, epoch zxid.Epoch, id ID) (body []byte) {
+	text, exists := readEpochList(t)
 	if exists {
 		old := wire.PathVersionRequest{Path: []byte(Path), Version: -1}
 		body = old.Append(wire.AppendMultiOp(body, wire.OpDelete))
@@ -43,8 +43,8 @@ func Identify(t *tree.Tree, epoch zxid.Epoch, id ID) (body []byte) {
 	return wire.AppendMultiEnd(create.Append(wire.AppendMultiOp(body, wire.OpCreate)))
 }
 
-// IDIn returns the id that a record gives to its epoch, or 0 if it is not the multi of Identify.
-func IDIn(r record.Record) ID {
+// EpochIDOf returns the id that a record gives to its epoch, or 0 if it is not the multi of EpochIDMulti.
+func EpochIDOf(r record.Record) ID {
 	var txn tree.Transaction
 	isMulti := r.Kind == record.Transaction && tree.DecodeTransaction(r.Body(), &txn) == nil && txn.Op == tree.OpMulti
 	if !isMulti || txn.Origin != 0 {

@@ -40,21 +40,21 @@ func (m *Monitor) refuseListing(word string, c *clients.Conn) string {
 	if c == nil || !m.listsZnodes(word) {
 		return ""
 	}
-	if err := m.clients.AdmitWord(word, c); err != nil {
+	if err := m.clients.AuthorizeFourLetterWord(word, c); err != nil {
 		return "refused: this server has access rules, so only operators may use " + word + ": " + err.Error() + "\n"
 	}
 	return ""
 }
 
-// guardListings wraps the handler of the admin commands. It refuses a command that lists znodes if the sender may not
+// requireListingAccess wraps the handler of the admin commands. It refuses a command that lists znodes if the sender may not
 // use it.
-func (m *Monitor) guardListings(sender func(*http.Request) auth.Connection, next http.HandlerFunc) http.HandlerFunc {
+func (m *Monitor) requireListingAccess(sender func(*http.Request) auth.Connection, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if name := r.PathValue("command"); m.listsZnodes(name) {
 			from := sender(r)
-			scheme, credentials := login(r)
-			if err := m.clients.AdmitCommand(name, scheme, credentials, &from, r.RemoteAddr); err != nil {
-				finish(w, name, nil, unauthorized(scheme, err))
+			scheme, credentials := parseAuthHeader(r)
+			if err := m.clients.AuthorizeCommand(name, scheme, credentials, &from, r.RemoteAddr); err != nil {
+				writeCommandResult(w, name, nil, unauthorized(scheme, err))
 				return
 			}
 		}

@@ -14,26 +14,26 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/counters"
 )
 
-// countMemory adds, for each part of the state, its memory, its limit, and how often the limit has refused a request.
+// addMemoryMetrics adds, for each part of the state, its memory, its limit, and how often the limit has refused a request.
 // It also adds the memory of the histories of watch events and results.
-func (m *Monitor) countMemory(list *measurements) {
+func (m *Monitor) addMemoryMetrics(list *measurements) {
 	if m.standIn != nil {
 		return
 	}
-	for _, usage := range m.clients.Memory() {
+	for _, usage := range m.clients.MemoryUsage() {
 		list.add("state_bytes", usage.Part.String(), usage.Bytes, gauge)
 		list.add("state_bytes_max", usage.Part.String(), usage.Max, gauge)
-		refused := counters.GrowthRefused(usage.Part)
+		refused := counters.MemoryLimitMetric(usage.Part)
 		list.add(refused.Name, usage.Part.String(), refused.Of(m.clientCounters()).Load(), counter)
 	}
-	list.gauge("watch_history_bytes", m.clients.HistoryBytes())
-	list.gauge("result_history_bytes", m.clients.ResultBytes())
+	list.gauge("watch_history_bytes", m.clients.EventHistoryBytes())
+	list.gauge("result_history_bytes", m.clients.ResultHistoryBytes())
 	list.counter("watch_replays", m.clientCounters().Replays.Load())
 }
 
-// warning describes what needs an operator's attention although the server works; "" for nothing. Anyone may read it, so it
+// operatorWarning describes what needs an operator's attention although the server works; "" for nothing. Anyone may read it, so it
 // names no client.
-func (m *Monitor) warning() string {
+func (m *Monitor) operatorWarning() string {
 	if m.standIn != nil {
 		return ""
 	}
@@ -41,13 +41,13 @@ func (m *Monitor) warning() string {
 		return "the disk is full"
 	}
 	var full []string
-	for _, usage := range m.clients.Memory() {
+	for _, usage := range m.clients.MemoryUsage() {
 		if usage.NearLimit() {
 			full = append(full, fmt.Sprintf("the %s is %d%% full", usage.Part, usage.Bytes*100/usage.Max))
 		}
 	}
 	if disks, _ := m.diskUsage(); disks.NearLimit() && len(full) == 0 {
-		if cause := m.describeOtherFiles(); cause != "" {
+		if cause := m.otherFilesHint(); cause != "" {
 			return cause + describeDiskUsage(disks, "the disks")
 		}
 		return describeDiskUsage(disks, "the disks") + "; see 'zabkeeper top'"
@@ -75,14 +75,14 @@ func (m *Monitor) collectCapacity(out chan<- prometheus.Metric) {
 	if m.standIn != nil {
 		return
 	}
-	for _, usage := range m.clients.Memory() {
+	for _, usage := range m.clients.MemoryUsage() {
 		if usage.NearLimit() {
-			subtree, client := publicLabels(m.clients.Largest(usage))
+			subtree, client := publicLabels(m.clients.TopConsumersOf(usage))
 			out <- prometheus.MustNewConstMetric(nearLimitMetric, prometheus.GaugeValue, float64(usage.Bytes)/float64(usage.Max),
 				usage.Part.String(), subtree, client)
 		}
 	}
-	out <- prometheus.MustNewConstMetric(quotasRefusing, prometheus.GaugeValue, float64(len(m.clients.RefusingQuotas())))
+	out <- prometheus.MustNewConstMetric(quotasRefusing, prometheus.GaugeValue, float64(len(m.clients.RecentlyExceededQuotas())))
 	for _, d := range m.space.measure(m.disk.Dirs()) {
 		if d.size > 0 {
 			out <- prometheus.MustNewConstMetric(diskFree, prometheus.GaugeValue, float64(d.free), d.usedFor)
@@ -94,7 +94,7 @@ func (m *Monitor) collectCapacity(out chan<- prometheus.Metric) {
 // publicLabels returns the label values for the largest users of memory: the top-level znode above the largest subtree,
 // and the word "hidden" if one client stands out. Metrics have no access control, so they name no deeper path and no
 // client.
-func publicLabels(h clients.Holders) (subtree, client string) {
+func publicLabels(h clients.TopConsumers) (subtree, client string) {
 	if h.Subtree != "" {
 		name, _, _ := strings.Cut(strings.TrimPrefix(h.Subtree, "/"), "/")
 		subtree = "/" + name
@@ -111,8 +111,8 @@ func (m *Monitor) collectProblems(out chan<- prometheus.Metric) {
 		return
 	}
 	seen := map[diagnosis.Code]bool{}
-	found := m.observe(nil)
-	if len(m.clients.RefusingQuotas()) > 0 {
+	found := m.findProblems(nil)
+	if len(m.clients.RecentlyExceededQuotas()) > 0 {
 		found = append(found, diagnosis.Observation{Code: diagnosis.QuotaExceeded})
 	}
 	for _, o := range found {

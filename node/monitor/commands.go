@@ -133,7 +133,7 @@ func (m *Monitor) CommandsFrom(path string, trees Trees, sender func(*http.Reque
 	}
 	mux.HandleFunc("GET "+path, list)
 	mux.HandleFunc("GET "+path+"/{$}", list)
-	mux.HandleFunc("GET "+path+"/{command}", m.guardListings(sender, m.command))
+	mux.HandleFunc("GET "+path+"/{command}", m.requireListingAccess(sender, m.serveCommand))
 	return mux
 }
 
@@ -146,7 +146,7 @@ type commandError struct {
 
 func (e *commandError) Error() string { return e.text }
 
-func (m *Monitor) command(w http.ResponseWriter, r *http.Request) {
+func (m *Monitor) serveCommand(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("command")
 	i := slices.IndexFunc(commands,
 		func(c command) bool { return c.name == name || slices.Contains(strings.Fields(c.short), name) })
@@ -164,13 +164,13 @@ func (m *Monitor) command(w http.ResponseWriter, r *http.Request) {
 	} else {
 		o, err = c.run(m, r)
 	}
-	finish(w, c.name, o, err)
+	writeCommandResult(w, c.name, o, err)
 }
 
 var errNotServing = errors.New(strings.TrimSpace(notServing))
 
-// finish sends the result of a command.
-func finish(w http.ResponseWriter, name string, o object, err error) {
+// writeCommandResult sends the result of a command.
+func writeCommandResult(w http.ResponseWriter, name string, o object, err error) {
 	status := http.StatusOK
 	if refused, ok := err.(*commandError); ok { //nolint:errorlint // it is never wrapped
 		status = refused.status

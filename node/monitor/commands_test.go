@@ -56,7 +56,7 @@ func TestPercentiles(t *testing.T) {
 	var f measurements
 	f.addPercentiles("x", h)
 	got := map[string]string{}
-	f[0].eachPart(func(name, value string) { got[name] = value })
+	f[0].forEachLine(func(name, value string) { got[name] = value })
 	for name, wantZero := range map[string]bool{"p50_x": true, "p95_x": true, "p99_x": false, "p999_x": false} {
 		if value, found := got[name]; !found || (value == "0") != wantZero {
 			t.Errorf("%s: got %q", name, value)

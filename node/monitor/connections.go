@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-func (m *Monitor) wordClients(asker *clients.Conn) string {
+func (m *Monitor) answerStatClients(asker *clients.Conn) string {
 	var b strings.Builder
 	b.WriteString("Clients:\n")
 	for _, c := range m.conns() {
@@ -24,7 +24,7 @@ func (m *Monitor) wordClients(asker *clients.Conn) string {
 	return b.String()
 }
 
-func (m *Monitor) wordConnections() string {
+func (m *Monitor) answerCons() string {
 	var b strings.Builder
 	for _, c := range m.conns() {
 		info := c.Info()

@@ -15,27 +15,27 @@ func (m *Monitor) diskUsage() (cluster, own usage.Usage) {
 	m.state.RLock()
 	bytes := m.state.Current().Tree.Bytes()
 	m.state.RUnlock()
-	return usage.Usage{Bytes: bytes, Max: m.state.DiskLimit().Bytes()}, usage.Usage{Bytes: bytes, Max: m.disk.Room().Carries()}
+	return usage.Usage{Bytes: bytes, Max: m.state.DiskLimit().Bytes()}, usage.Usage{Bytes: bytes, Max: m.disk.SpaceGauge().TreeCapacityBytes()}
 }
 
 func describeDiskUsage(u usage.Usage, disks string) string {
 	return fmt.Sprintf("the tree takes %d%% of the %d MiB that %s can carry", u.Bytes*100/u.Max, u.Max>>20, disks)
 }
 
-// describeOtherFiles returns the beginning of a sentence if other files are the reason for a low limit, and otherwise "".
-func (m *Monitor) describeOtherFiles() string {
+// otherFilesHint returns the beginning of a sentence if other files are the reason for a low limit, and otherwise "".
+func (m *Monitor) otherFilesHint() string {
 	if !m.state.DiskLimit().IsFilledByOthers() {
 		return ""
 	}
-	disk := m.disk.Room().Disk()
+	disk := m.disk.SpaceGauge().Disk()
 	return fmt.Sprintf("other files take %d of the disk's %d MiB, so ", disk.OtherBytes()>>20, disk.Size>>20)
 }
 
 func (m *Monitor) diskLimits() diagnosis.DiskLimits {
 	_, own := m.diskUsage()
-	byOthers := m.disk.Room().IsFilledByOthers(own.Bytes)
+	byOthers := m.disk.SpaceGauge().IsFilledByOthers(own.Bytes)
 	return diagnosis.DiskLimits{
-		Disk:           m.disk.Room().Disk(),
+		Disk:           m.disk.SpaceGauge().Disk(),
 		TreeBytesMax:   m.state.DiskLimit().Bytes(),
 		FilledByOthers: byOthers,
 		FilledByTree:   own.NearLimit() && !byOthers,
@@ -46,7 +46,7 @@ func (m *Monitor) diskLimits() diagnosis.DiskLimits {
 // because its leader may not apply the limit.
 func (m *Monitor) observeDiskLimit(found *observations, now counts) {
 	cluster, own := m.diskUsage()
-	cause := m.describeOtherFiles()
+	cause := m.otherFilesHint()
 	if !cluster.NearLimit() {
 		if own.NearLimit() {
 			found.add(diagnosis.DiskLimitNear, "%s, and growth is not refused for this disk", cause+describeDiskUsage(own, "its own disk"))
@@ -55,7 +55,7 @@ func (m *Monitor) observeDiskLimit(found *observations, now counts) {
 	}
 	evidence := cause + describeDiskUsage(cluster, "the disks")
 	if refused := now.refusedForDisks - m.recent.since(shortWindow).refusedForDisks; refused > 0 {
-		found.add(diagnosis.DiskLimit, "%s, and %s refused in the last %s", evidence, requestsWere(refused), minutes(shortWindow))
+		found.add(diagnosis.DiskLimit, "%s, and %s refused in the last %s", evidence, requestCountPhrase(refused), formatWindow(shortWindow))
 	} else if cluster.Bytes >= cluster.Max && role.Role(m.engine.Role().Mode).Leads() {
 		found.add(diagnosis.DiskLimit, "%s", evidence)
 	} else {
@@ -72,7 +72,7 @@ func (m *Monitor) auditStatus() diskspace.AuditStatus {
 
 func (m *Monitor) observeAuditLog(found *observations) {
 	a := m.auditStatus()
-	if !m.disk.Room().AuditIsLarge(a.AuditFile) {
+	if !m.disk.SpaceGauge().AuditIsLarge(a.AuditFile) {
 		return
 	}
 	evidence := fmt.Sprintf("%s has %d MiB, and the data's disk has %d MiB left", a.Path, a.Bytes>>20, a.Disk.Free>>20)
@@ -82,15 +82,15 @@ func (m *Monitor) observeAuditLog(found *observations) {
 	found.add(diagnosis.AuditLogLarge, "%s", evidence)
 }
 
-// countDisks adds the limit that the disks set for the tree, whether snapshots keep failing, and the entries that the audit log
+// addDiskMetrics adds the limit that the disks set for the tree, whether snapshots keep failing, and the entries that the audit log
 // has lost.
-func (m *Monitor) countDisks(list *measurements) {
+func (m *Monitor) addDiskMetrics(list *measurements) {
 	if m.standIn != nil {
 		return
 	}
 	list.gauge("disk_tree_bytes_max", m.state.DiskLimit().Bytes())
 	failing := 0
-	if slices.ContainsFunc(m.engine.Observations(), func(o diagnosis.Observation) bool { return o.Code == diagnosis.SnapshotsFail }) {
+	if slices.ContainsFunc(m.engine.Problems(), func(o diagnosis.Observation) bool { return o.Code == diagnosis.SnapshotsFail }) {
 		failing = 1
 	}
 	list.gauge("snapshots_failing", failing)

@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// kernel returns the version of the Linux kernel, or "" on other systems.
-func kernel() string {
+// kernelVersion returns the version of the Linux kernel, or "" on other systems.
+func kernelVersion() string {
 	b, _ := os.ReadFile("/proc/sys/kernel/osrelease")
 	return strings.TrimSpace(string(b))
 }
 
-// openFiles returns the number of open file descriptors, or 0 if it is unknown.
-func openFiles() int {
+// openFileCount returns the number of open file descriptors, or 0 if it is unknown.
+func openFileCount() int {
 	entries, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
 		return 0

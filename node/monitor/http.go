@@ -22,19 +22,19 @@ func (m *Monitor) Handler() http.Handler {
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { respond(w, m.Alive()) })
+	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { respond(w, m.CheckLiveness()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		respond(w, m.ready())
-		m.writeTableWaits(w)
+		respond(w, m.checkReadiness())
+		m.writePendingTableChange(w)
 	})
-	mux.HandleFunc("GET /healthz", m.health)
+	mux.HandleFunc("GET /healthz", m.serveHealthz)
 	return mux
 }
 
-// health serves /healthz, which combines the checks of /livez and /readyz. With ?verbose it lists their results in the
+// serveHealthz serves /healthz, which combines the checks of /livez and /readyz. With ?verbose it lists their results in the
 // format of Kubernetes.
-func (m *Monitor) health(w http.ResponseWriter, r *http.Request) {
-	loop, serving := m.Alive(), m.ready()
+func (m *Monitor) serveHealthz(w http.ResponseWriter, r *http.Request) {
+	loop, serving := m.CheckLiveness(), m.checkReadiness()
 	if !r.URL.Query().Has("verbose") {
 		respond(w, cmp.Or(loop, serving))
 		return
@@ -52,13 +52,13 @@ func (m *Monitor) health(w http.ResponseWriter, r *http.Request) {
 			_, _ = fmt.Fprintf(w, "[-]%s failed: %s\n", check.name, check.problem)
 		}
 	}
-	m.writeTableWaits(w)
+	m.writePendingTableChange(w)
 	_, _ = fmt.Fprintf(w, "role: %s\nlast zxid: %s\nhealthz check %s\n", m.Role(), m.status().Applied, passed)
 }
 
-// writeTableWaits adds a line to a response if an edited node table has not taken effect yet. The line says what the
+// writePendingTableChange adds a line to a response if an edited node table has not taken effect yet. The line says what the
 // table is waiting for. The server still counts as healthy.
-func (m *Monitor) writeTableWaits(w http.ResponseWriter) {
+func (m *Monitor) writePendingTableChange(w http.ResponseWriter) {
 	if why := m.status().Waiting; why != "" {
 		_, _ = fmt.Fprintf(w, "waiting: %s\n", why)
 	}
@@ -77,13 +77,13 @@ func respond(w http.ResponseWriter, problem string) {
 // aliveTimeout is how long the event loop may take to respond.
 const aliveTimeout = 5 * time.Second
 
-// Alive checks that the event loop responds. It returns a description of the problem, or "".
-func (m *Monitor) Alive() (problem string) {
+// CheckLiveness checks that the event loop responds. It returns a description of the problem, or "".
+func (m *Monitor) CheckLiveness() (problem string) {
 	if m.standIn != nil {
 		return ""
 	}
 	done := make(chan struct{})
-	m.engine.Do(func(*replica.Replica) { close(done) })
+	m.engine.RunInLoop(func(*replica.Replica) { close(done) })
 	select {
 	case <-done:
 		return ""
@@ -94,7 +94,7 @@ func (m *Monitor) Alive() (problem string) {
 	}
 }
 
-func (m *Monitor) ready() (problem string) {
+func (m *Monitor) checkReadiness() (problem string) {
 	status := m.status()
 	switch status.Mode {
 	case state.ReadWrite:
@@ -102,7 +102,7 @@ func (m *Monitor) ready() (problem string) {
 	case state.ReadOnly:
 		return "read-only: there is no quorum"
 	case state.Hidden, state.Mirrored:
-		return m.mirrorWaits()
+		return m.mirrorWaitReason()
 	case state.Closed:
 	}
 	return "not serving clients: " + cmp.Or(status.Role.Why, "this server has no leader or is still catching up")

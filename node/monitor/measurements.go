@@ -90,16 +90,16 @@ func ofNumbers(n latency.NumberSum) summary {
 	return summary{uint64(n.Count), float64(n.Total), n.Mean(), int64(n.Least), int64(n.Most), nil, nil}
 }
 
-// eachPart calls the given function for each line that ZooKeeper prints for a measurement. A summary has at least five
+// forEachLine calls the given function for each line that ZooKeeper prints for a measurement. A summary has at least five
 // lines.
-func (f *measurement) eachPart(put func(name, value string)) {
+func (f *measurement) forEachLine(put func(name, value string)) {
 	name := f.name
 	if f.key != "" {
 		name = f.key + "_" + name
 	}
 	switch v := f.value.(type) {
 	case summary:
-		put("avg_"+name, decimal(v.mean))
+		put("avg_"+name, formatDecimal(v.mean))
 		put("min_"+name, fmt.Sprint(v.smallest))
 		put("max_"+name, fmt.Sprint(v.largest))
 		put("cnt_"+name, fmt.Sprint(v.count))
@@ -108,7 +108,7 @@ func (f *measurement) eachPart(put func(name, value string)) {
 			put(p.name+"_"+name, fmt.Sprint(p.ms))
 		}
 	case float64:
-		put(name, decimal(v))
+		put(name, formatDecimal(v))
 	default:
 		put(name, fmt.Sprint(v))
 	}
@@ -126,14 +126,14 @@ var classicNames = strings.Fields(`
 	quorum_size learners followers synced_followers synced_observers synced_non_voting_followers
 	pending_syncs leader_uptime last_proposal_size min_proposal_size max_proposal_size`)
 
-func (m *Monitor) wordMonitor() string {
+func (m *Monitor) answerMntr() string {
 	var classic, others strings.Builder
 	for _, f := range m.measurements() {
 		lines := &others
 		if slices.Contains(classicNames, f.name) {
 			lines = &classic
 		}
-		f.eachPart(func(name, value string) { fmt.Fprintf(lines, "zk_%s\t%s\n", name, value) })
+		f.forEachLine(func(name, value string) { fmt.Fprintf(lines, "zk_%s\t%s\n", name, value) })
 	}
 	return classic.String() + others.String()
 }
@@ -142,7 +142,7 @@ func (m *Monitor) wordMonitor() string {
 // not exist here.
 func (m *Monitor) measurements() (list measurements) {
 	status := m.status()
-	requests := m.requests()
+	requests := m.requestStats()
 	list.gauge("version", m.opt.Version)
 	list.gauge("server_state", status.role())
 	list.gauge("peer_state", peerState(status))
@@ -152,26 +152,26 @@ func (m *Monitor) measurements() (list measurements) {
 	list.gauge("max_latency", latencies.Max.Milliseconds())
 	list.gauge("num_alive_connections", status.Clients)
 	list.gauge("uptime", time.Since(m.started).Milliseconds())
-	m.countState(&list)
-	m.countMemory(&list)
-	m.countDisks(&list)
-	list.gauge("open_file_descriptor_count", openFiles())
+	m.addStateMetrics(&list)
+	m.addMemoryMetrics(&list)
+	m.addDiskMetrics(&list)
+	list.gauge("open_file_descriptor_count", openFileCount())
 	list.gauge("max_file_descriptor_count", uint64(resources.Descriptors()))
-	countTraffic(&list, &requests)
-	m.countClients(&list)
-	m.countDeclared(&list)
+	addTrafficMetrics(&list, &requests)
+	m.addClientMetrics(&list)
+	m.addDeclaredMetrics(&list)
 	list.gauge("connection_drop_probability", requests.deficit.Drop)
 	list.numbers("connection_token_deficit", requests.deficit.Missing)
-	m.countWork(&list)
-	m.countQuorum(&list)
+	m.addWorkMetrics(&list)
+	m.addQuorumMetrics(&list)
 	if status.role() == role.Observer {
 		list.gauge("observer_master_id", uint32(status.Role.Leader))
 	}
 	return list
 }
 
-func (m *Monitor) countState(list *measurements) {
-	list.gauge("znode_count", m.znodes())
+func (m *Monitor) addStateMetrics(list *measurements) {
+	list.gauge("znode_count", m.znodeCount())
 	if m.standIn != nil {
 		return
 	}
@@ -199,7 +199,7 @@ func (m *Monitor) countState(list *measurements) {
 	}
 }
 
-func countTraffic(list *measurements, requests *requestStatistics) {
+func addTrafficMetrics(list *measurements, requests *requestStatistics) {
 	traffic := requests.traffic
 	list.add("packets_received", "", traffic.Received, monotonicGauge)
 	list.add("packets_sent", "", traffic.Sent, monotonicGauge)
@@ -229,8 +229,8 @@ func (m *Monitor) proposalSizes() (last, shortest, longest int64) {
 	return p.Last.Load(), p.Least.Load(), p.Longest.Load()
 }
 
-// countDeclared adds the metrics that package counters declares.
-func (m *Monitor) countDeclared(list *measurements) {
+// addDeclaredMetrics adds the metrics that package counters declares.
+func (m *Monitor) addDeclaredMetrics(list *measurements) {
 	all := m.clientCounters()
 	for _, metric := range counters.All() {
 		value := metric.Of(all).Load()
@@ -245,7 +245,7 @@ func (m *Monitor) countDeclared(list *measurements) {
 	}
 }
 
-func countOperations(list *measurements, operations *counters.Operations) {
+func addOperationMetrics(list *measurements, operations *counters.Operations) {
 	var total uint64
 	for name, count := range operations.All {
 		list.counter("op_count_"+name, count)
@@ -254,13 +254,13 @@ func countOperations(list *measurements, operations *counters.Operations) {
 	list.counter("op_count_total", total)
 }
 
-func (m *Monitor) countClients(list *measurements) {
+func (m *Monitor) addClientMetrics(list *measurements) {
 	if m.standIn == nil {
 		m.clients.UpdateCounters()
 		m.clients.ForgetDeletedNamespaces()
 	}
 	all := m.clientCounters()
-	countOperations(list, &all.Operations)
+	addOperationMetrics(list, &all.Operations)
 	list.counter("connection_request_count", all.Opened.Load())
 	list.counter("connection_drop_count", all.Ended.Load())
 	list.counter("connection_revalidate_count", all.Renewed.Load())
@@ -292,17 +292,17 @@ func (m *Monitor) countClients(list *measurements) {
 	}
 }
 
-func (m *Monitor) countWork(list *measurements) {
+func (m *Monitor) addWorkMetrics(list *measurements) {
 	counters := m.engineCounters()
 	list.counter("looking_count", counters.Elections.Load())
 	list.counter("diff_count", counters.Diffs.Load())
 	list.counter("snap_count", counters.Snaps.Load())
 	list.counter("commit_count", counters.Applied.Load())
 	list.counter("stale_sessions_expired", counters.Expired.Load())
-	list.counter("fsync_threshold_exceed_count", counters.SlowSyncs.Load())
+	list.counter("fsync_threshold_exceed_count", counters.SlowFsyncs.Load())
 	list.counter("digest_mismatches_count", m.digestMismatches())
 	list.counter("unrecoverable_error_count", 0) // the server exits on such an error
-	list.addDurations("fsynctime", counters.Sync.Get())
+	list.addDurations("fsynctime", counters.Fsync.Get())
 	list.numbers("sync_processor_batch_size", counters.Batches.Get())
 	list.addDurations("snapshottime", counters.Snapshot.Get())
 	list.addDurations("election_time", counters.Looking.Get())
@@ -319,7 +319,7 @@ func (m *Monitor) countWork(list *measurements) {
 	list.gauge("startup_txns_loaded", summary{1, float64(replayed), float64(replayed), replayed, replayed, nil, nil})
 }
 
-func (m *Monitor) countQuorum(list *measurements) {
+func (m *Monitor) addQuorumMetrics(list *measurements) {
 	m.runInLoop(func(r *replica.Replica) {
 		if cfg := r.Core().Configuration(); cfg != nil {
 			list.gauge("quorum_size", len(cfg.Voters()))
@@ -327,7 +327,7 @@ func (m *Monitor) countQuorum(list *measurements) {
 		counters := m.engineCounters()
 		list.counter("proposal_count", uint64(counters.Proposals.Count.Load()))
 		list.addPercentiles("quorum_ack_latency", counters.Proposals.Acked.Get())
-		acks := counters.Proposals.Acks()
+		acks := counters.Proposals.AckLatencies()
 		for _, id := range slices.Sorted(maps.Keys(acks)) {
 			list.add("ack_latency", fmt.Sprint(id), inMs(acks[id]), gauge)
 		}
@@ -336,15 +336,15 @@ func (m *Monitor) countQuorum(list *measurements) {
 		list.addDurations("follower_sync_time", counters.FollowerSync.Get())
 		list.addDurations("observer_sync_time", counters.ObserverSync.Get())
 		if r.Core().IsLeader() {
-			m.countFollowers(list, r)
+			m.addFollowerMetrics(list, r)
 		}
 	})
 }
 
-// countFollowers adds a leader's measurements. Learners include servers that follow without being members. zk_followers
+// addFollowerMetrics adds a leader's measurements. Learners include servers that follow without being members. zk_followers
 // counts only the servers that report their mode as follower or observer, because Solr's admin page compares it with
 // the number of such servers.
-func (m *Monitor) countFollowers(list *measurements, r *replica.Replica) {
+func (m *Monitor) addFollowerMetrics(list *measurements, r *replica.Replica) {
 	var voters, observers, nonMembers, members int
 	followers := r.Core().Followers()
 	for _, s := range followers {

@@ -30,18 +30,18 @@ func (o *observations) add(code diagnosis.Code, format string, args ...any) {
 	*o = append(*o, diagnosis.Observation{Code: code, Evidence: fmt.Sprintf(format, args...)})
 }
 
-// observe returns what is wrong with this server. It does not wait for the disk. Anyone may read the result, so it
+// findProblems returns what is wrong with this server. It does not wait for the disk. Anyone may read the result, so it
 // names no client, and it names a znode only if the asking client could list that znode. The argument may be nil.
-func (m *Monitor) observe(asker *clients.Conn) observations {
-	found := observations(m.engine.Observations())
-	now := m.counts()
+func (m *Monitor) findProblems(asker *clients.Conn) observations {
+	found := observations(m.engine.Problems())
+	now := m.sampleCounters()
 	m.observeService(&found)
 	m.observeMemory(&found, now)
 	m.observeDiskLimit(&found, now)
 	m.observeSpace(&found)
 	m.observeAuditLog(&found)
-	m.observeFiles(&found)
-	for _, c := range m.certificates() {
+	m.observeFileDescriptors(&found)
+	for _, c := range m.certificateExpiries() {
 		if c.Rejected != "" {
 			found.add(diagnosis.RenewalRejected, "it keeps its old certificate between servers: %s", c.Rejected)
 		}
@@ -49,12 +49,12 @@ func (m *Monitor) observe(asker *clients.Conn) observations {
 			found.add(diagnosis.CertificateExpires, "%s", c.Fact())
 		}
 	}
-	found = append(found, m.reload().Observations()...)
+	found = append(found, m.lastReload().Observations()...)
 	if m.opt.Caveat != "" {
 		found.add(diagnosis.Reported, "%s", m.opt.Caveat)
 	}
 	if m.faults != nil {
-		if injected := m.faults.Now(); injected != (faults.Faults{}) {
+		if injected := m.faults.Current(); injected != (faults.Faults{}) {
 			found.add(diagnosis.FaultsInjected, "%s", injected)
 		}
 	}
@@ -67,7 +67,7 @@ func (m *Monitor) observeLongMessages(found *observations, asker *clients.Conn) 
 	for _, long := range m.clients.LongMessages(shortWindow) {
 		path := "a znode"
 		if asker != nil {
-			path = asker.PathOf(&long)
+			path = asker.VisiblePathOf(&long)
 		}
 		if long.Bytes == 0 { // the server stopped counting at the limit, so the size is unknown
 			found.add(diagnosis.LargeZnode, "a %s for %s was refused, and the limit is %d bytes", long.Kind, path, long.Limit)
@@ -84,9 +84,9 @@ func (m *Monitor) observeService(found *observations) {
 	case state.ReadOnly:
 		found.add(diagnosis.NoService, "it has no leader, and serves only read-only clients")
 	case state.Hidden, state.Mirrored:
-		found.add(diagnosis.Waiting, "%s", m.mirrorWaits())
+		found.add(diagnosis.Waiting, "%s", m.mirrorWaitReason())
 		if m.treeIsIncomplete() {
-			found.add(diagnosis.TreeIncomplete, "%s", m.mirrorWaits())
+			found.add(diagnosis.TreeIncomplete, "%s", m.mirrorWaitReason())
 		}
 	default:
 		code := diagnosis.NoService
@@ -115,13 +115,13 @@ func (m *Monitor) treeIsIncomplete() bool {
 
 func (m *Monitor) observeMemory(found *observations, now counts) {
 	before := m.recent.since(shortWindow)
-	for _, usage := range m.clients.Memory() {
+	for _, usage := range m.clients.MemoryUsage() {
 		if !usage.NearLimit() {
 			continue
 		}
 		evidence := fmt.Sprintf("the memory for the %s is %d%% full", usage.Part, usage.Bytes*100/usage.Max)
 		if refused := now.refused[usage.Part] - before.refused[usage.Part]; refused > 0 {
-			found.add(diagnosis.MemoryFull, "%s, and %s refused in the last %s", evidence, requestsWere(refused), minutes(shortWindow))
+			found.add(diagnosis.MemoryFull, "%s, and %s refused in the last %s", evidence, requestCountPhrase(refused), formatWindow(shortWindow))
 		} else if usage.Bytes >= usage.Max {
 			found.add(diagnosis.MemoryFull, "%s", evidence)
 		} else {
@@ -130,7 +130,7 @@ func (m *Monitor) observeMemory(found *observations, now counts) {
 	}
 }
 
-func requestsWere(n uint64) string {
+func requestCountPhrase(n uint64) string {
 	if n == 1 {
 		return "1 request was"
 	}
@@ -152,17 +152,17 @@ func (m *Monitor) observeSpace(found *observations) {
 	}
 }
 
-// observeFiles reports when file descriptors run low. It counts connections instead of open files, because listing the
+// observeFileDescriptors reports when file descriptors run low. It counts connections instead of open files, because listing the
 // open files for every status request would take too long.
-func (m *Monitor) observeFiles(found *observations) {
+func (m *Monitor) observeFileDescriptors(found *observations) {
 	limit := resources.FitClients(0, 1)
-	if open := m.clients.Count(); limit > 0 && open*100 > limit*filesLowPercent {
+	if open := m.clients.ConnectionCount(); limit > 0 && open*100 > limit*filesLowPercent {
 		found.add(diagnosis.FilesLow, "%d connections are open, and the limit of open files allows %d", open, limit)
 	}
 }
 
-// selfFigures returns the figures for the web page and 'zabkeeper status'.
-func (m *Monitor) selfFigures() *diagnosis.Figures {
+// ownStatistics returns the figures for the web page and 'zabkeeper status'.
+func (m *Monitor) ownStatistics() *diagnosis.Figures {
 	m.clients.UpdateCounters()
 	reads := m.clients.Counters.Reads.Get()
 	writes := m.clients.Counters.Writes.Get()
@@ -173,16 +173,16 @@ func (m *Monitor) selfFigures() *diagnosis.Figures {
 		ReadMs:   reads.Total.Seconds() * 1000,
 		WriteMs:  writes.Total.Seconds() * 1000,
 	}
-	now := m.counts()
+	now := m.sampleCounters()
 	f.RecentWriteMs = m.recent.meanMs(now, func(c counts) durations { return c.writes })
-	f.RecentSyncMs = m.recent.meanMs(now, func(c counts) durations { return c.syncs })
+	f.RecentSyncMs = m.recent.meanMs(now, func(c counts) durations { return c.fsyncs })
 	f.Clients = new(0)
 	for _, c := range m.clients.Connections() {
 		if session, _ := c.Session(); session != 0 {
 			*f.Clients++
 		}
 	}
-	for _, usage := range m.clients.Memory() {
+	for _, usage := range m.clients.MemoryUsage() {
 		f.Memory = append(f.Memory, diagnosis.Memory{Part: usage.Part.String(), Bytes: usage.Bytes, Max: usage.Max})
 	}
 	m.state.RLock()

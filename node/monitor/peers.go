@@ -45,7 +45,7 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 			return
 		case <-m.peers.woken:
 		case <-tick:
-			for _, text := range outage.due(m.failedDials()) {
+			for _, text := range outage.failuresToLog(m.failedDials()) {
 				m.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("connection", text).Msg("cannot connect to another server")
 			}
 		}
@@ -53,11 +53,11 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 			continue
 		}
 		var due []*linkprobe.Link
-		m.runInLoop(func(r *replica.Replica) { due = r.Succession().Begin() })
+		m.runInLoop(func(r *replica.Replica) { due = r.SuccessorLinks().BeginDueProbes() })
 		for _, l := range due {
 			probes.Go(func() {
-				obstacle := t.TryLink(l.Follower, l.Candidate)
-				m.runInLoop(func(*replica.Replica) { l.Finish(obstacle) })
+				obstacle := t.ProbeLeaderPortVia(l.Follower, l.Candidate)
+				m.runInLoop(func(*replica.Replica) { l.FinishProbe(obstacle) })
 				m.peers.wake() // the word "roll" may have asked for a newer probe
 			})
 		}
@@ -74,9 +74,9 @@ func (m *Monitor) failedDials() []string {
 	return t.FailedDials()
 }
 
-// unreachedServers describes the failed connection attempts that failedDials leaves out. Only 'zabkeeper status' can
+// unreachableServers describes the failed connection attempts that failedDials leaves out. Only 'zabkeeper status' can
 // tell whether those servers are down, or run behind a closed port.
-func (m *Monitor) unreachedServers() map[uint32]string {
+func (m *Monitor) unreachableServers() map[uint32]string {
 	t := m.peers.transport.Load()
 	if t == nil || m.engine.Stopping() || m.lacksLeader() {
 		return nil
@@ -96,9 +96,9 @@ type outageLog struct {
 	lines  loglimit.Limiter
 }
 
-// due returns the failures that should be logged now. It returns nothing the first time that it sees failures, because
+// failuresToLog returns the failures that should be logged now. It returns nothing the first time that it sees failures, because
 // dials also fail during a normal election or start.
-func (o *outageLog) due(failed []string) []string {
+func (o *outageLog) failuresToLog(failed []string) []string {
 	if len(failed) == 0 || !o.lasts {
 		*o = outageLog{lasts: len(failed) > 0}
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// privilegedCommand is an admin command that only administrators may use; see clients.Service.Govern. The other admin
+// privilegedCommand is an admin command that only administrators may use; see clients.Service.AuthorizeAdmin. The other admin
 // commands are in commands.go.
 type privilegedCommand struct {
 	name, short, method string
@@ -46,7 +46,7 @@ func (m *Monitor) runPrivilegedCommand(c *privilegedCommand, from auth.Connectio
 		result, err = c.run(m, w, r)
 	}
 	if !errors.Is(err, errResponseSent) {
-		finish(w, c.name, result, err)
+		writeCommandResult(w, c.name, result, err)
 	}
 }
 
@@ -54,17 +54,17 @@ func (m *Monitor) runPrivilegedCommand(c *privilegedCommand, from auth.Connectio
 // ZooKeeper does. Even operators must send the header. That prevents cross-site request forgery, because another site
 // cannot make a browser send it.
 func (m *Monitor) authorize(c *privilegedCommand, from *auth.Connection, r *http.Request) error {
-	scheme, credentials := login(r)
-	if err := m.clients.AdmitCommand(c.name, scheme, credentials, from, r.RemoteAddr); err != nil {
+	scheme, credentials := parseAuthHeader(r)
+	if err := m.clients.AuthorizeCommand(c.name, scheme, credentials, from, r.RemoteAddr); err != nil {
 		return unauthorized(scheme, err)
 	}
-	if err := m.clients.Govern(scheme, credentials, from, r.RemoteAddr, c.needsOnAll); err != nil {
+	if err := m.clients.AuthorizeAdmin(scheme, credentials, from, r.RemoteAddr, c.needsOnAll); err != nil {
 		return unauthorized(scheme, err)
 	}
 	return nil
 }
 
-func login(r *http.Request) (scheme string, credentials []byte) {
+func parseAuthHeader(r *http.Request) (scheme string, credentials []byte) {
 	scheme, rest, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	return scheme, []byte(rest)
 }
@@ -87,6 +87,6 @@ func (m *Monitor) commandShed(_ http.ResponseWriter, r *http.Request) (object, e
 	if err != nil || body.Percentage == nil || *body.Percentage < 0 || *body.Percentage > 100 {
 		return nil, &commandError{http.StatusBadRequest, `POST {"percentage": N} with N from 0 to 100`}
 	}
-	return object{{"connections_shed", m.clients.Shed(*body.Percentage)},
+	return object{{"connections_shed", m.clients.ShedConnections(*body.Percentage)},
 		{"percentage_requested", *body.Percentage}}, nil
 }

@@ -92,7 +92,7 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 	flag("is_leader", "1 on the leader and on a standalone server, otherwise 0.", status.role().Leads())
 	flag("is_serving", "1 while the server serves clients, otherwise 0.", status.Mode == state.ReadWrite)
 	var margin *wire.Margin
-	c.m.runInLoop(func(r *replica.Replica) { margin, _ = r.Margin(0) })
+	c.m.runInLoop(func(r *replica.Replica) { margin, _ = r.FaultTolerance(0) })
 	if margin != nil {
 		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("spare_voters", "On a leader: how many more voters may fail without stopping writes.",
 			nil, nil), prometheus.GaugeValue, float64(margin.Spare))
@@ -100,7 +100,7 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 	flag("writes_wait", "1 on a leader that cannot commit, because too few servers get its records on their disks.", status.writesWait)
 	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("disk_stuck_seconds", "How long the disk has completed no write; 0 unless it is stuck.",
 		nil, nil), prometheus.GaugeValue, status.stuckFor.Seconds())
-	for _, certificate := range c.m.certificates() {
+	for _, certificate := range c.m.certificateExpiries() {
 		due := 0.0
 		if certificate.Due {
 			due = 1
@@ -119,12 +119,12 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("clock_seconds", "The server's wall clock, in seconds since 1970.",
 		nil, nil), prometheus.GaugeValue, float64(c.m.wallMs())/1000)
 	flag("members_differ", "1 while the members differ from this server's edited node table, otherwise 0.", status.membersDiffer)
-	reload := c.m.reload()
+	reload := c.m.lastReload()
 	flag("reload_failed", "1 if the last reload of the settings has failed, otherwise 0.", reload.Failed())
 	flag("restart_pending", "1 while settings that the last reload has read need a restart, otherwise 0.", len(reload.RestartPending) > 0)
 	histogram(out, "write_duration_seconds", "Time from the arrival of a write to its reply.",
 		c.m.clientCounters().Writes.Get())
-	histogram(out, "fsync_duration_seconds", "Time to write and sync the log.", c.m.engineCounters().Sync.Get())
+	histogram(out, "fsync_duration_seconds", "Time to write and sync the log.", c.m.engineCounters().Fsync.Get())
 }
 
 func histogram(out chan<- prometheus.Metric, name, help string, h latency.Histogram) {

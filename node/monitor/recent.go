@@ -28,14 +28,14 @@ const (
 )
 
 // speedWindows are the periods over which speed is judged, the shortest first. A long one alone would hide a change,
-// because a disk completes far more syncs while it is fast.
+// because a disk completes far more fsyncs while it is fast.
 var speedWindows = [...]time.Duration{2 * sampleEvery, time.Minute, shortWindow}
 
 // counts is a sample of the counters from which the monitor detects recent problems.
 type counts struct {
 	elections, pauses, expired uint64
-	syncs, writes              durations
-	longSyncs                  uint64
+	fsyncs, writes             durations
+	longFsyncs                 uint64
 	refused                    map[usage.Part]uint64
 	refusedForDisks            uint64
 }
@@ -68,16 +68,16 @@ func (d durations) since(before durations) durations {
 // tooSlow reports whether more than 1 % of the durations were slow, and more than toleratedCount of them.
 func (d durations) tooSlow() bool { return d.slow > toleratedCount && d.slow*100 > d.all }
 
-func (m *Monitor) counts() counts {
+func (m *Monitor) sampleCounters() counts {
 	e := &m.engine.Counters
 	c := counts{
-		elections: e.Elections.Load(),
-		pauses:    e.Pauses.Get().Count,
-		expired:   e.Expired.Load(),
-		syncs:     countSlow(e.Sync.Get(), slowSync),
-		writes:    countSlow(m.clients.Counters.Writes.Get(), slowWrite),
-		longSyncs: e.LongSyncs.Load(),
-		refused:   map[usage.Part]uint64{},
+		elections:  e.Elections.Load(),
+		pauses:     e.Pauses.Get().Count,
+		expired:    e.Expired.Load(),
+		fsyncs:     countSlow(e.Fsync.Get(), slowSync),
+		writes:     countSlow(m.clients.Counters.Writes.Get(), slowWrite),
+		longFsyncs: e.LongFsyncs.Load(),
+		refused:    map[usage.Part]uint64{},
 	}
 	c.refusedForDisks = counters.DiskRefused.Of(m.clientCounters()).Load()
 	for part := range m.clients.Counters.GrowthRefused {
@@ -122,10 +122,10 @@ func (r *history) lastSpace() []diskSpace {
 	return r.space
 }
 
-// sample records the counters and the free disk space periodically, until the server ends.
-func (m *Monitor) sample() {
+// samplePeriodically records the counters and the free disk space periodically, until the server ends.
+func (m *Monitor) samplePeriodically() {
 	for wait.For(sampleEvery, m.ended) {
-		m.recent.add(m.counts(), m.space.measure(m.disk.Dirs()))
+		m.recent.add(m.sampleCounters(), m.space.measure(m.disk.Dirs()))
 		m.clients.ForgetDeletedNamespaces()
 	}
 }
@@ -133,32 +133,32 @@ func (m *Monitor) sample() {
 func (m *Monitor) observeRecent(found *observations, now counts) {
 	before := m.recent.since(longWindow)
 	if n := now.elections - before.elections; n > toleratedCount {
-		found.add(diagnosis.LeaderChanges, "it has looked for a leader %d times in the last %s", n, minutes(longWindow))
+		found.add(diagnosis.LeaderChanges, "it has looked for a leader %d times in the last %s", n, formatWindow(longWindow))
 	}
 	if n := now.pauses - before.pauses; n > toleratedCount {
-		found.add(diagnosis.Pauses, "its process was paused %d times in the last %s", n, minutes(longWindow))
+		found.add(diagnosis.Pauses, "its process was paused %d times in the last %s", n, formatWindow(longWindow))
 	}
 	before = m.recent.since(shortWindow)
-	m.recent.observeSyncs(found, now)
+	m.recent.observeFsyncs(found, now)
 	if d := now.writes.since(before.writes); d.tooSlow() {
-		found.add(diagnosis.SlowRequests, "%d of %d writes in the last %s took more than %v", d.slow, d.all, minutes(shortWindow), slowWrite)
+		found.add(diagnosis.SlowRequests, "%d of %d writes in the last %s took more than %v", d.slow, d.all, formatWindow(shortWindow), slowWrite)
 	}
 	if n := now.expired - before.expired; n > 0 {
-		found.add(diagnosis.SessionsExpired, "%s expired in the last %s", wording.Plural(int(n), "session"), minutes(shortWindow))
+		found.add(diagnosis.SessionsExpired, "%s expired in the last %s", wording.Plural(int(n), "session"), formatWindow(shortWindow))
 	}
 }
 
-// observeSyncs reports a disk of which a few syncs are very slow, or most are slow.
-func (r *history) observeSyncs(found *observations, now counts) {
+// observeFsyncs reports a disk of which a few fsyncs are very slow, or most are slow.
+func (r *history) observeFsyncs(found *observations, now counts) {
 	const evidence = "%d of %d syncs in the last %s took more than %v"
-	if d := now.syncs.since(r.since(shortWindow).syncs); d.tooSlow() {
-		found.add(diagnosis.SlowDisk, evidence, d.slow, d.all, minutes(shortWindow), slowSync)
+	if d := now.fsyncs.since(r.since(shortWindow).fsyncs); d.tooSlow() {
+		found.add(diagnosis.SlowDisk, evidence, d.slow, d.all, formatWindow(shortWindow), slowSync)
 		return
 	}
 	for _, window := range slices.Backward(speedWindows[:]) {
 		before := r.since(window)
-		if all, long := now.syncs.since(before.syncs).all, now.longSyncs-before.longSyncs; long > toleratedCount && 2*long > all {
-			found.add(diagnosis.SlowDisk, evidence, long, all, minutes(window), engine.LongSync)
+		if all, long := now.fsyncs.since(before.fsyncs).all, now.longFsyncs-before.longFsyncs; long > toleratedCount && 2*long > all {
+			found.add(diagnosis.SlowDisk, evidence, long, all, formatWindow(window), engine.LongFsync)
 			return
 		}
 	}
@@ -174,8 +174,8 @@ func (r *history) meanMs(now counts, of func(counts) durations) float64 {
 	return 0
 }
 
-// minutes names a window, after the words "in the last".
-func minutes(d time.Duration) string {
+// formatWindow names a window, after the words "in the last".
+func formatWindow(d time.Duration) string {
 	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%d seconds", d/time.Second)

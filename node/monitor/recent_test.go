@@ -12,15 +12,15 @@ func TestSpeedFollowsADiskThatBecomesSlow(t *testing.T) {
 	var now counts
 	pass := func(d time.Duration, syncs uint64, each time.Duration) (found observations, ms float64) {
 		for range d / sampleEvery {
-			now.syncs.all += syncs
-			now.syncs.total += time.Duration(syncs) * each
+			now.fsyncs.all += syncs
+			now.fsyncs.total += time.Duration(syncs) * each
 			if each > 100*time.Millisecond {
-				now.longSyncs += syncs
+				now.longFsyncs += syncs
 			}
 			r.add(now, nil)
 		}
-		r.observeSyncs(&found, now)
-		return found, r.meanMs(now, func(c counts) durations { return c.syncs })
+		r.observeFsyncs(&found, now)
+		return found, r.meanMs(now, func(c counts) durations { return c.fsyncs })
 	}
 	found, ms := pass(longWindow, 5000, time.Millisecond)
 	require.Empty(t, found)

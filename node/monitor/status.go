@@ -72,16 +72,16 @@ func (m *Monitor) status() Status {
 		Role:       m.engine.Role(),
 		Mode:       m.state.Mode(),
 		Applied:    m.state.Applied(),
-		Clients:    m.clients.Count(),
-		Waiting:    m.engine.TableWaits(),
-		problem:    m.engine.Trouble(),
-		writesWait: m.engine.WritesWait(),
-		stuckFor:   m.engine.StuckFor(),
+		Clients:    m.clients.ConnectionCount(),
+		Waiting:    m.engine.PendingTableChange(),
+		problem:    m.engine.HealthProblem(),
+		writesWait: m.engine.CommitsAreStalled(),
+		stuckFor:   m.engine.DiskStuckFor(),
 	}
 	s.membersDiffer = s.Waiting != ""
 	if m.engine.Stopping() { // so that load balancers send no more clients
 		s.Mode = state.Closed
-		s.Role.Why = m.engine.Trouble()
+		s.Role.Why = m.engine.HealthProblem()
 	}
 	return s
 }
@@ -95,9 +95,9 @@ type requestStatistics struct {
 	deficit     clients.TokenDeficit
 }
 
-// requests returns the statistics of all clients' requests. It visits every connection, so a command should call it
+// requestStats returns the statistics of all clients' requests. It visits every connection, so a command should call it
 // only once.
-func (m *Monitor) requests() requestStatistics {
+func (m *Monitor) requestStats() requestStatistics {
 	if m.standIn != nil {
 		return requestStatistics{}
 	}
@@ -159,8 +159,8 @@ func (m *Monitor) resetStats() {
 	m.clients.ResetTraffic()
 }
 
-// mirrorWaits says what the cluster is waiting for while its tree is only a copy of another cluster's; "" otherwise.
-func (m *Monitor) mirrorWaits() string {
+// mirrorWaitReason says what the cluster is waiting for while its tree is only a copy of another cluster's; "" otherwise.
+func (m *Monitor) mirrorWaitReason() string {
 	if m.standIn != nil {
 		return ""
 	}
@@ -169,7 +169,7 @@ func (m *Monitor) mirrorWaits() string {
 	return m.state.Current().Tree.Mirror().Waits()
 }
 
-func (m *Monitor) znodes() int {
+func (m *Monitor) znodeCount() int {
 	if m.standIn != nil {
 		return m.standIn().Znodes
 	}

@@ -37,13 +37,13 @@ func allWords() (words []string) {
 func TestStandInAnswersEveryWord(t *testing.T) {
 	m := standInMonitor()
 	for _, word := range allWords() {
-		answer, _ := m.Word(nil, word, make([]byte, 8))
+		answer, _ := m.AnswerFourLetterWord(nil, word, make([]byte, 8))
 		refused := strings.Contains(answer, ErrStandIn.Error())
 		if answer == "" || refused != slices.Contains(unavailableOnStandIn, word) {
 			t.Errorf("%s: the answer is %q", word, answer)
 		}
 	}
-	answer, _ := m.Word(nil, "srvr", nil)
+	answer, _ := m.AnswerFourLetterWord(nil, "srvr", nil)
 	if want := "Connections: 7\nOutstanding: 0\nZxid: 0x0\nMode: follower\nNode count: 5\n"; !strings.HasSuffix(answer, want) {
 		t.Errorf("srvr: got %q, want it to end with %q", answer, want)
 	}

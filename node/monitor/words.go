@@ -32,7 +32,7 @@ func (m *Monitor) setTraceMask(b []byte) string {
 	return strconv.FormatInt(mask, 10)
 }
 
-func (m *Monitor) word(word string, c *clients.Conn) string {
+func (m *Monitor) answerFourLetterWord(word string, c *clients.Conn) string {
 	switch word {
 	case "ruok":
 		return "imok"
@@ -49,9 +49,9 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 	case "envi":
 		return Environment(m.opt.Version)
 	case "self":
-		return m.wordSelf(c)
+		return m.answerSelf(c)
 	case "roll":
-		return m.wordRoll(c)
+		return m.answerRollCall(c)
 	}
 	if m.status().Mode == state.Closed {
 		return notServing
@@ -61,15 +61,15 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 	}
 	switch word {
 	case "srvr":
-		return m.wordHeading() + m.wordServer()
+		return m.srvrHeading() + m.answerSrvr()
 	case "stat":
-		return m.wordHeading() + m.wordClients(c) + m.wordServer()
+		return m.srvrHeading() + m.answerStatClients(c) + m.answerSrvr()
 	case "mntr":
-		return m.wordMonitor()
+		return m.answerMntr()
 	case "conf":
-		return m.wordConf()
+		return m.answerConf()
 	case "cons":
-		return m.wordConnections()
+		return m.answerCons()
 	case "crst":
 		m.resetConnections()
 		return "Connection stats reset.\n"
@@ -80,17 +80,17 @@ func (m *Monitor) word(word string, c *clients.Conn) string {
 		snapshots, log := m.dirBytes()
 		return fmt.Sprintf("datadir_size: %d\nlogdir_size: %d\n", snapshots, log)
 	case "dump":
-		return m.wordDump()
+		return m.answerDump()
 	case "wchs", "wchc", "wchp":
-		return m.wordWatches(word)
+		return m.answerWatchCommand(word)
 	case "hash":
-		return m.wordHash()
+		return m.answerHash()
 	}
 	return ""
 }
 
-// wordHash lists digests by zxid. They cannot be compared with ZooKeeper's.
-func (m *Monitor) wordHash() string {
+// answerHash lists digests by zxid. They cannot be compared with ZooKeeper's.
+func (m *Monitor) answerHash() string {
 	m.state.RLock()
 	digests := m.state.Current().Tree.NotedDigests()
 	m.state.RUnlock()
@@ -101,12 +101,12 @@ func (m *Monitor) wordHash() string {
 	return b.String()
 }
 
-// wordConf returns the settings, and the members of the current configuration.
-func (m *Monitor) wordConf() string {
+// answerConf returns the settings, and the members of the current configuration.
+func (m *Monitor) answerConf() string {
 	var lines []string
 	snapshots, log := m.dirBytes()
 	for _, line := range m.opt.Conf {
-		lines = append(lines, m.inEffect(line))
+		lines = append(lines, m.withCurrentPeerType(line))
 		switch key, _, _ := strings.Cut(line, "="); key {
 		case "dataDir":
 			lines = append(lines, fmt.Sprintf("dataDirSize=%d", snapshots))
@@ -126,8 +126,8 @@ func (m *Monitor) wordConf() string {
 	return settings + "membership: \n" + m.memberList()
 }
 
-// inEffect corrects the line peerType of the settings if the cluster's configuration gives this server another role.
-func (m *Monitor) inEffect(line string) string {
+// withCurrentPeerType corrects the line peerType of the settings if the cluster's configuration gives this server another role.
+func (m *Monitor) withCurrentPeerType(line string) string {
 	if !strings.HasPrefix(line, "peerType=") {
 		return line
 	}
@@ -160,8 +160,8 @@ func (m *Monitor) memberList() string {
 	return m.opt.MemberList.Show(text, memberlist.Client{})
 }
 
-// wordHeading returns the first lines of srvr and stat.
-func (m *Monitor) wordHeading() string {
+// srvrHeading returns the first lines of srvr and stat.
+func (m *Monitor) srvrHeading() string {
 	s := "Zookeeper version: " + m.opt.Version + "\n"
 	if m.status().Mode == state.ReadOnly {
 		s += "READ-ONLY mode; serving only read-only clients\n"
@@ -169,12 +169,12 @@ func (m *Monitor) wordHeading() string {
 	return s
 }
 
-func (m *Monitor) wordServer() string {
+func (m *Monitor) answerSrvr() string {
 	status := m.status()
-	requests := m.requests()
-	nodes := m.znodes()
+	requests := m.requestStats()
+	nodes := m.znodeCount()
 	l := requests.latency
-	s := fmt.Sprintf("Latency min/avg/max: %d/%s/%d\n", l.Min.Milliseconds(), decimal(l.Mean()), l.Max.Milliseconds())
+	s := fmt.Sprintf("Latency min/avg/max: %d/%s/%d\n", l.Min.Milliseconds(), formatDecimal(l.Mean()), l.Max.Milliseconds())
 	s += fmt.Sprintf("Received: %d\nSent: %d\n", requests.traffic.Received, requests.traffic.Sent)
 	s += fmt.Sprintf("Connections: %d\nOutstanding: %d\n", status.Clients, requests.outstanding)
 	s += fmt.Sprintf("Zxid: %s\nMode: %s\nNode count: %d\n", status.Applied, status.role(), nodes)
@@ -187,13 +187,13 @@ func (m *Monitor) wordServer() string {
 
 // extraLines returns the lines that ZooKeeper does not have. They come last, because monitoring agents read the others by position.
 func (m *Monitor) extraLines(status *Status) (s string) {
-	if why := cmp.Or(m.mirrorWaits(), status.Waiting); why != "" {
+	if why := cmp.Or(m.mirrorWaitReason(), status.Waiting); why != "" {
 		s += "Waiting: " + why + "\n"
 	}
-	if why := cmp.Or(status.problem, m.warning()); why != "" {
+	if why := cmp.Or(status.problem, m.operatorWarning()); why != "" {
 		s += "Warning: " + why + "\n"
 	}
-	for _, c := range m.certificates() {
+	for _, c := range m.certificateExpiries() {
 		if c.Due {
 			s += "Warning: " + c.String() + "\n"
 		}
@@ -201,8 +201,8 @@ func (m *Monitor) extraLines(status *Status) (s string) {
 	return s
 }
 
-// decimal writes at least one and at most four digits after the decimal point.
-func decimal(v float64) string {
+// formatDecimal writes at least one and at most four digits after the decimal point.
+func formatDecimal(v float64) string {
 	s := strings.TrimRight(fmt.Sprintf("%.4f", v), "0")
 	if strings.HasSuffix(s, ".") {
 		s += "0"
@@ -219,11 +219,11 @@ func Environment(version string) string {
 	dir, _ := os.Getwd()
 	fmt.Fprintf(&b, "zookeeper.version=%s\nhost.name=%s\njava.version=none\ngo.version=%s\nos.name=%s\nos.arch=%s\nos.version=%s\n"+
 		"user.name=%s\nuser.home=%s\nuser.dir=%s\n", version, host, runtime.Version(), runtime.GOOS, runtime.GOARCH,
-		kernel(), audit.UserName(), home, dir)
+		kernelVersion(), audit.UserName(), home, dir)
 	return b.String()
 }
 
-func (m *Monitor) wordDump() string {
+func (m *Monitor) answerDump() string {
 	var b strings.Builder
 	m.dumpSessions(&b)
 	fmt.Fprintf(&b, "Connections dump:\nConnections Sets (1)/(%d):\n", m.status().Clients)
@@ -337,9 +337,9 @@ func bySession(a, b dataWatch) int {
 	return cmp.Or(cmp.Compare(a.session, b.session), strings.Compare(a.path, b.path))
 }
 
-// wordWatches lists watches. It escapes the paths, because a client can watch a path that no znode could have, such as
+// answerWatchCommand lists watches. It escapes the paths, because a client can watch a path that no znode could have, such as
 // one with newlines or terminal escape sequences.
-func (m *Monitor) wordWatches(word string) string {
+func (m *Monitor) answerWatchCommand(word string) string {
 	if word == "wchs" {
 		conns, paths, total := m.watchCounts()
 		return fmt.Sprintf("%d connections watching %d paths\nTotal watches:%d\n", conns, paths, total)

@@ -114,7 +114,7 @@ func layoutOf(k zab.Kind) layout {
 // message encodes m, with the given server as its sender. It encodes only the fields that belong to m's kind.
 func (e *encoder) message(from zxid.ServerID, m *zab.Message) {
 	format := layoutOf(m.Kind)
-	invariant.Hold(format.known, "a message of a kind without a layout")
+	invariant.Assert(format.known, "a message of a kind without a layout")
 	if m.Kind == zab.Proposal && m.Chain == 0 {
 		format.fields = format.fields[:len(format.fields)-1] // only the first proposal of a synchronization has a chain hash
 	}
@@ -122,9 +122,9 @@ func (e *encoder) message(from zxid.ServerID, m *zab.Message) {
 	e.uint(uint64(m.Kind))
 	switch format.second {
 	case noContent:
-		e.absent()
+		e.writeNil()
 	case runs:
-		e.binHeader(runsBytes(m))
+		e.binHeader(recordBytes(m))
 		for _, run := range m.Runs {
 			e.raw(run)
 		}
@@ -157,7 +157,7 @@ func wireZxid(m *zab.Message) zxid.Zxid {
 	return m.Zxid
 }
 
-func runsBytes(m *zab.Message) int {
+func recordBytes(m *zab.Message) int {
 	n := 0
 	for _, run := range m.Runs {
 		n += len(run)
@@ -225,7 +225,7 @@ func (d *decoder) messages(from zxid.ServerID, fn func(*zab.Message) error) erro
 // each calls fn for every message in a frame. It reads the message's first element, which is the kind, and fn reads the
 // others. It skips unknown kinds, which come from newer servers.
 func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elements int) error) error {
-	for count := 1; d.left() > 0; count++ {
+	for count := 1; d.remaining() > 0; count++ {
 		if count > MessagesPerFrameMax {
 			return fmt.Errorf("%w: more than %d messages in a frame", ErrTooLong, MessagesPerFrameMax)
 		}

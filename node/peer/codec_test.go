@@ -221,7 +221,7 @@ func TestHelloOfFormat1(t *testing.T) {
 // TestHelloBytes: earlier versions must understand a hello, so only new elements at the end may change this.
 func TestHelloBytes(t *testing.T) {
 	h := Hello{Version: protocolVersion, Cluster: [16]byte{1, 2}, Server: 3, Incarnation: zab.Incarnation{4}, Boot: 5, TableHash: 6,
-		TableText: "t", Row: "r", Proof: "p", port: portLeader, refusal: "no", Release: "v", Protections: 3, refusalCode: "c"}
+		TableText: "t", ServerLine: "r", Proof: "p", port: portLeader, refusal: "no", Release: "v", Protections: 3, refusalCode: "c"}
 	want := "dc0013" + "ce5a41424b" + "01" + "c4100102" + strings.Repeat("00", 14) + "03" + "c41004" + strings.Repeat("00", 15) + "05" + "06" +
 		"c40174" + "02" + "c4026e6f" + "c40172" + "c40170" + "00000000" + "c40176" + "03" + "c40163"
 	if got := hex.EncodeToString(appendHello(nil, &h)); got != want {

@@ -13,11 +13,11 @@
 // need not be able to reach it; see Options.CallsOnly. It opens the second connection only if the reply to its hello
 // asks for that.
 //
-// With Options.Login, a login comes before the hellos. A caller whose login fails gets no hello, and Options.Greet is
+// With Options.Login, a login comes before the hellos. A caller whose login fails gets no hello, and Options.CheckHello is
 // not called for it.
 //
 // Two machines can run with the same server number. They differ in their incarnation, which is the random id of a data
-// directory. Options.Greet chooses between them, for both directions. When a machine with another incarnation connects,
+// directory. Options.CheckHello chooses between them, for both directions. When a machine with another incarnation connects,
 // this server dials that number again.
 //
 // # Wire
@@ -63,7 +63,7 @@
 //
 // # Limits
 //
-// No method of a Transport blocks, except Ask, TryLink and Close. A link is closed if its queue exceeds 64 MiB. A full
+// No method of a Transport blocks, except Request, ProbeLeaderPortVia and Close. A link is closed if its queue exceeds 64 MiB. A full
 // election queue drops its oldest heartbeat. A snapshot is at most 2 MiB ahead of the receiver's disk. Dials to
 // different peers never wait for each other.
 package peer

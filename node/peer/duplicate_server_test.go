@@ -37,10 +37,10 @@ func TestSenderFollowsTheMachineThatSends(t *testing.T) {
 	one, former, replacement := all[0], all[1], all[2]
 	peers := one.opt.Peers
 	replacement.opt.Self = 2
-	one.opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{peers[1].Places[0], peers[2].Places[0]}}}
+	one.opt.Peers = []addressing.Contact{{ID: 2, Addresses: []addressing.PeerAddresses{peers[1].Addresses[0], peers[2].Addresses[0]}}}
 	former.opt.Peers = peers[:1]
 	replacement.opt.Peers = peers[:1]
-	one.opt.Greet = func(h *Hello) (replace bool, err error) {
+	one.opt.CheckHello = func(h *Hello) (replace bool, err error) {
 		if h.Present == replacement.opt.Incarnation && h.Incarnation != h.Present {
 			return false, errors.New("the voter is connected")
 		}
@@ -64,7 +64,7 @@ func TestSenderFollowsTheMachineThatSends(t *testing.T) {
 func TestAnswerHasTheHostThatWasReached(t *testing.T) {
 	transport := &Transport{opt: Options{Self: 1, Incarnation: zab.Incarnation{1}, TableText: "1 a 2 3 -\n3 lost 2 3 -\n33 b 2 3 -\n",
 		Cluster: func() (none [16]byte) { return none }}}
-	got := transport.replyTo(&Hello{Server: 3, ReachedAt: "new"}, portServer, nil).TableText
+	got := transport.helloReplyTo(&Hello{Server: 3, ReachedAt: "new"}, portElection, nil).TableText
 	if want := "1 a 2 3 -\n3 new 2 3 -\n33 b 2 3 -\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -72,7 +72,7 @@ func TestAnswerHasTheHostThatWasReached(t *testing.T) {
 
 func TestHelloNamesTheRelease(t *testing.T) {
 	transport := &Transport{opt: Options{Cluster: func() (none [16]byte) { return none }}}
-	if got := transport.hello(portServer, nil).Release; got != product.SourceVersion() {
+	if got := transport.hello(portElection, nil).Release; got != product.SourceVersion() {
 		t.Errorf("got %q, want %q", got, product.SourceVersion())
 	}
 }

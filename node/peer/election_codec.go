@@ -33,7 +33,7 @@ const heardMax = 4096
 // appendElection appends the encoding of m to dst.
 func appendElection(dst []byte, m *election.Message) []byte {
 	e := newEncoder(dst)
-	invariant.Hold(len(m.Heard) <= heardMax, "an election message names too many servers")
+	invariant.Assert(len(m.Heard) <= heardMax, "an election message names too many servers")
 	var flags uint64
 	for i, set := range flagsOf(m) {
 		if *set {

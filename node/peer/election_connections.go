@@ -24,7 +24,7 @@ type electionSender struct {
 	peerIsBack chan struct{} // the peer has connected to us: retry at once
 	reconnect  chan struct{} // the peer's hello may be outdated: reconnect
 
-	askFrames chan []byte // frames with a question or a reply; see Transport.Ask
+	askFrames chan []byte // frames with a question or a reply; see Transport.Request
 
 	returns chan *connection // connections opened by a peer that has no address; see return_connections.go
 
@@ -79,16 +79,16 @@ func (s *electionSender) sendDirectly(m *election.Message) bool {
 	return true
 }
 
-// allowDirect lets other goroutines write to the connection until forbidDirect.
-func (s *electionSender) allowDirect(c *socket.Sender) {
+// allowDirectWrites lets other goroutines write to the connection until forbidDirectWrites.
+func (s *electionSender) allowDirectWrites(c *socket.Sender) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.direct = c
 }
 
-// forbidDirect reserves the connection for the sender's goroutine. It returns the rest of a direct write, which the
+// forbidDirectWrites reserves the connection for the sender's goroutine. It returns the rest of a direct write, which the
 // goroutine must send first.
-func (s *electionSender) forbidDirect() (unsent []byte) {
+func (s *electionSender) forbidDirectWrites() (unsent []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	unsent = s.unsent
@@ -125,7 +125,7 @@ func (s *electionSender) take(into []election.Message) []election.Message {
 // run maintains the connection until the transport closes or the peer is removed.
 func (s *electionSender) run() {
 	defer s.cancel()
-	if len(s.peer.Places) == 0 {
+	if len(s.peer.Addresses) == 0 {
 		s.awaitReturnConnections()
 		return
 	}
@@ -139,13 +139,13 @@ func (s *electionSender) run() {
 		case <-s.reconnect:
 		default:
 		}
-		address := s.peer.Places[attempt%len(s.peer.Places)].ServerAddress
-		conn, h, err := s.t.connect(s.t.ctx, s.peer.ID, address, portServer)
+		address := s.peer.Addresses[attempt%len(s.peer.Addresses)].ElectionAddress
+		conn, h, err := s.t.connect(s.t.ctx, s.peer.ID, address, portElection)
 		if err == nil {
-			s.noteDialled(&h)
+			s.setPeerIncarnation(&h)
 			started := time.Now()
 			if s.t.opt.CallsOnly && h.awaitsReturn {
-				s.serveBothWays(conn, address)
+				s.serveWithReturnConnection(conn, address)
 			} else {
 				s.serve(conn)
 			}
@@ -158,7 +158,7 @@ func (s *electionSender) run() {
 		} else if s.ctx.Err() == nil {
 			s.dropQueued()
 			if isRefused(err) {
-				s.t.opt.Handler.Refused(s.peer.ID)
+				s.t.opt.Handler.OnConnectionRefused(s.peer.ID)
 			}
 		}
 		// The pause ends early if the peer has connected again, so that it gets messages at once.
@@ -177,20 +177,20 @@ func (s *electionSender) dropQueued() {
 	}
 }
 
-// noteDialled records the incarnation of the server that has answered a dial. It makes the sender reconnect if a
+// setPeerIncarnation records the incarnation of the server that has answered a dial. It makes the sender reconnect if a
 // machine with the same number but another incarnation has connected to this server since h was checked.
-func (s *electionSender) noteDialled(h *Hello) {
+func (s *electionSender) setPeerIncarnation(h *Hello) {
 	s.mu.Lock()
 	s.dialled = h.Incarnation
 	s.mu.Unlock()
-	if present := s.t.connectedIncarnation(s.peer.ID, portServer); present != h.Present && present != (zab.Incarnation{}) {
-		s.noteIncoming(present)
+	if present := s.t.connectedIncarnation(s.peer.ID, portElection); present != h.Present && present != (zab.Incarnation{}) {
+		s.reconnectIfIncarnationChanged(present)
 	}
 }
 
-// noteIncoming reconnects if the peer's incoming connection comes from another incarnation than the one to which this
+// reconnectIfIncarnationChanged reconnects if the peer's incoming connection comes from another incarnation than the one to which this
 // server sends. Both directions must lead to the same machine.
-func (s *electionSender) noteIncoming(incoming zab.Incarnation) {
+func (s *electionSender) reconnectIfIncarnationChanged(incoming zab.Incarnation) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dialled != incoming && s.dialled != (zab.Incarnation{}) {
@@ -217,9 +217,9 @@ func (s *electionSender) serve(c *connection) {
 	var batch []election.Message
 	var payload, frame []byte
 	out := socket.NewSender(c.Conn)
-	defer s.forbidDirect()
+	defer s.forbidDirectWrites()
 	for {
-		s.allowDirect(out)
+		s.allowDirectWrites(out)
 		var askFrame []byte
 		select {
 		case <-s.wake:
@@ -229,7 +229,7 @@ func (s *electionSender) serve(c *connection) {
 		case <-s.reconnect:
 			return
 		}
-		frame = append(frame[:0], s.forbidDirect()...)
+		frame = append(frame[:0], s.forbidDirectWrites()...)
 		batch = s.take(batch)
 		for i := range batch {
 			payload = appendElection(payload, &batch[i])
@@ -246,12 +246,12 @@ func (s *electionSender) serve(c *connection) {
 
 // receiveElection receives election messages from a peer. A newer connection of the same peer replaces this one.
 func (t *Transport) receiveElection(c *connection, h Hello) {
-	defer closeWith(t.ctx, c)()
+	defer closeOnCancel(t.ctx, c)()
 	if !t.replaceElectionConn(h, c) {
 		socket.Abort(c)
 		return
 	}
-	t.noteIfUnreadable(h.Server, portServer, t.receiveElectionLoop(c, h))
+	t.logIfInvalidData(h.Server, portElection, t.receiveElectionLoop(c, h))
 	t.mu.Lock()
 	if t.electionConns[h.Server] == c {
 		delete(t.electionConns, h.Server)
@@ -263,14 +263,14 @@ func (t *Transport) receiveElection(c *connection, h Hello) {
 func (t *Transport) replaceElectionConn(h Hello, c *connection) bool {
 	t.mu.Lock()
 	old := t.electionConns[h.Server]
-	if old != nil && !c.replaces(old.incarnation) {
+	if old != nil && !c.mayReplaceExisting(old.incarnation) {
 		t.mu.Unlock()
 		return false
 	}
 	t.electionConns[h.Server] = c
 	t.mu.Unlock()
 	if s := t.roster.Load().senders[h.Server]; s != nil {
-		s.noteIncoming(h.Incarnation)
+		s.reconnectIfIncarnationChanged(h.Incarnation)
 		signal(s.peerIsBack)
 	}
 	if old != nil {
@@ -289,7 +289,7 @@ func (t *Transport) receiveElectionLoop(c *connection, h Hello) error {
 		if err != nil {
 			return err
 		}
-		if t.handleAskFrame(h.Server, p) {
+		if t.handleRequestFrame(h.Server, p) {
 			c.frames.recycle(p)
 			continue
 		}

@@ -48,7 +48,7 @@ func expectRounds(t *testing.T, c net.Conn, last uint64) {
 func TestHeartbeatWakesNoSender(t *testing.T) {
 	near, far := socketPair(t)
 	s := newElectionSender(&Transport{ctx: context.Background()}, addressing.Contact{ID: 2})
-	s.allowDirect(socket.NewSender(near))
+	s.allowDirectWrites(socket.NewSender(near))
 	s.send(&election.Message{Kind: election.Heartbeat, From: 1, Round: 1})
 	if len(s.wake) > 0 {
 		t.Fatal("the sender's goroutine was woken")
@@ -66,7 +66,7 @@ func TestHeartbeatsKeepTheirOrderWhenTheSocketIsFull(t *testing.T) {
 	near, far := socketPair(t)
 	s := newElectionSender(&Transport{ctx: t.Context()}, addressing.Contact{ID: 2})
 	near.(*net.TCPConn).SetWriteBuffer(64 << 10)
-	s.allowDirect(socket.NewSender(near))
+	s.allowDirectWrites(socket.NewSender(near))
 	var heard []zxid.ServerID
 	for id := range zxid.ServerID(heardMax) { // so many that the socket takes only a part of the last heartbeat
 		heard = append(heard, 100_000+id)

@@ -39,9 +39,9 @@ func (e *encoder) WriteByte(c byte) error {
 func (e *encoder) uint(v uint64)   { e.must(e.enc.EncodeUint(v)) }
 func (e *encoder) array(n int)     { e.must(e.enc.EncodeArrayLen(n)) }
 func (e *encoder) binHeader(n int) { e.must(e.enc.EncodeBytesLen(n)) }
-func (e *encoder) absent()         { e.must(e.enc.EncodeNil()) }
+func (e *encoder) writeNil()       { e.must(e.enc.EncodeNil()) }
 func (e *encoder) bin(p []byte)    { e.binHeader(len(p)); e.b = append(e.b, p...) }
-func (e *encoder) must(err error)  { invariant.Hold(err == nil, "encoding into memory failed") }
+func (e *encoder) must(err error)  { invariant.Assert(err == nil, "encoding into memory failed") }
 
 // raw appends bytes after their header.
 func (e *encoder) raw(p []byte) {
@@ -75,8 +75,8 @@ func (d *decoder) reset(p []byte) {
 	}
 }
 
-// left returns the number of remaining bytes; 0 after an error.
-func (d *decoder) left() int {
+// remaining returns the number of remaining bytes; 0 after an error.
+func (d *decoder) remaining() int {
 	if d.err != nil {
 		return 0
 	}
@@ -210,9 +210,9 @@ func (d *decoder) skip(n int) {
 	}
 }
 
-// end fails if bytes are left after the last value.
-func (d *decoder) end() {
-	if d.left() > 0 {
+// expectEnd fails if bytes are left after the last value.
+func (d *decoder) expectEnd() {
+	if d.remaining() > 0 {
 		d.fail("%d bytes too many", d.r.Len())
 	}
 }

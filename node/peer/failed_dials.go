@@ -83,9 +83,9 @@ type failedDial struct {
 
 func (f failedDial) isRecent() bool { return time.Since(f.at) < failedDialLifetime }
 
-// note records the result of a dial. A refused hello counts as a success here: the connection works, and the Handler
+// update records the result of a dial. A refused hello counts as a success here: the connection works, and the Handler
 // reports the refusal.
-func (d *failedDials) note(to peerPort, address string, step dialStep, err error) {
+func (d *failedDials) update(to peerPort, address string, step dialStep, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil || errors.Is(err, ErrHello) {
@@ -122,7 +122,7 @@ func (t *Transport) FailedDialsByServer() map[uint32]string {
 	t.failedDials.mu.Lock()
 	defer t.failedDials.mu.Unlock()
 	for id := range peers {
-		for _, p := range []port{portServer, portLeader} {
+		for _, p := range []port{portElection, portLeader} {
 			if f := t.failedDials.last[peerPort{id, p}]; f.isRecent() {
 				texts[uint32(id)] = f.text
 				break

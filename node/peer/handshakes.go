@@ -20,7 +20,7 @@ func (h *handshakes) begin(c net.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.open) >= handshakesMax {
-		i := h.mostCommon()
+		i := h.oldestOfBusiestHost()
 		socket.Abort(h.open[i])
 		h.open = slices.Delete(h.open, i, i+1)
 	}
@@ -33,8 +33,8 @@ func (h *handshakes) end(c net.Conn) {
 	h.open = slices.DeleteFunc(h.open, func(o net.Conn) bool { return o == c })
 }
 
-// mostCommon returns the index of the oldest connection from the address with the most connections.
-func (h *handshakes) mostCommon() (oldest int) {
+// oldestOfBusiestHost returns the index of the oldest connection from the address with the most connections.
+func (h *handshakes) oldestOfBusiestHost() (oldest int) {
 	first, count := map[string]int{}, map[string]int{}
 	most := 0
 	for i, c := range h.open {

@@ -46,7 +46,7 @@ type inbox struct {
 	messages chan zab.Message
 	// begin returns the sink for a snapshot; nil refuses it.
 	begin func(z zxid.Zxid, size int64) (SnapshotSink, error)
-	// hold, if set, blocks Messages until it is closed.
+	// hold, if set, blocks OnMessages until it is closed.
 	hold chan struct{}
 }
 
@@ -63,16 +63,16 @@ func offer[T any](c chan T, v T) {
 	}
 }
 
-func (h *inbox) ElectionMessage(m *election.Message) { offer(h.election, *m) }
-func (h *inbox) Refused(id zxid.ServerID)            { offer(h.refused, id) }
-func (h *inbox) PeerHello(hello Hello)               { offer(h.hellos, hello) }
-func (h *inbox) LinkDown(id zab.LinkID, why error)   { h.downs <- down{id, why} }
-func (h *inbox) DialFailed(_ zxid.ServerID, r bool)  { h.failed <- r }
+func (h *inbox) ElectionMessage(m *election.Message)  { offer(h.election, *m) }
+func (h *inbox) OnConnectionRefused(id zxid.ServerID) { offer(h.refused, id) }
+func (h *inbox) OnPeerHello(hello Hello)              { offer(h.hellos, hello) }
+func (h *inbox) LinkDown(id zab.LinkID, why error)    { h.downs <- down{id, why} }
+func (h *inbox) DialFailed(_ zxid.ServerID, r bool)   { h.failed <- r }
 func (h *inbox) LinkUp(id zab.LinkID, peer zxid.ServerID, inc zab.Incarnation) {
 	h.ups <- up{id, peer, inc}
 }
 
-func (h *inbox) Messages(_ zab.LinkID, m []*zab.Message) {
+func (h *inbox) OnMessages(_ zab.LinkID, m []*zab.Message) {
 	if h.hold != nil {
 		<-h.hold
 	}
@@ -158,8 +158,8 @@ func cluster(t testing.TB, n int) []*server {
 	for i := range all {
 		s, l := listenLoopback(t), listenLoopback(t)
 		id := zxid.ServerID(i + 1)
-		place := addressing.Place{ServerAddress: s.Addr().String(), LeaderAddress: l.Addr().String()}
-		peers = append(peers, addressing.Contact{ID: id, Places: []addressing.Place{place}})
+		place := addressing.PeerAddresses{ElectionAddress: s.Addr().String(), LeaderAddress: l.Addr().String()}
+		peers = append(peers, addressing.Contact{ID: id, Addresses: []addressing.PeerAddresses{place}})
 		h := newInbox()
 		all[i] = &server{inbox: h, opt: Options{Self: id, Incarnation: zab.Incarnation{byte(id)}, Boot: 1, TableHash: 9, TableText: "table",
 			ServerListener: s, LeaderListener: l, Handler: h, silenceTimeout: time.Hour, Dial: dialWithoutTimeout}}
@@ -218,7 +218,7 @@ func (c *connection) sendRaw(t testing.TB, from zxid.ServerID, m ...zab.Message)
 
 // await waits until server id is connected to the server_port of s, or until it is not.
 func (s *server) await(id zxid.ServerID, connected bool) {
-	for s.Hears(id) != connected {
+	for s.IsConnected(id) != connected {
 		runtime.Gosched()
 	}
 }

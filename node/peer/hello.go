@@ -33,14 +33,14 @@ const helloMagic = 0x5a41424b
 type port uint8
 
 const (
-	portServer port = 1
-	portLeader port = 2
-	portReturn port = 3 // server_port, for a return connection
+	portElection port = 1
+	portLeader   port = 2
+	portReturn   port = 3 // server_port, for a return connection
 )
 
 func (p port) String() string {
 	switch p {
-	case portServer:
+	case portElection:
 		return "server_port"
 	case portReturn:
 		return "the return direction of server_port"
@@ -65,9 +65,9 @@ type Hello struct {
 	Boot        uint64
 	TableHash   uint64
 	TableText   string
-	Row         string // the server's line in /zookeeper/config
+	ServerLine  string // the server's line in /zookeeper/config
 	Proof       string // proof of an operator's invitation; empty for members
-	// Progress is the highest zxid or epoch that the server's data directory has stored; see roster.Progress.
+	// Progress is the highest zxid or epoch that the server's data directory has stored; see roster.DurableProgress.
 	Progress zxid.Zxid
 	// VotesAsOf is the zxid of the newest committed configuration in which, as far as the server knows, its data
 	// directory has a vote. It is 0 if there is none.
@@ -87,8 +87,8 @@ type Hello struct {
 	Address string
 	// Dialled is set if this server opened the connection.
 	Dialled bool
-	// ServerAddress is the address that this server dialled, if that was a server_port.
-	ServerAddress string
+	// ElectionAddress is the address that this server dialled, if that was a server_port.
+	ElectionAddress string
 	// Follows is set if the other server connected to this one's leader_port.
 	Follows bool
 	// Receives is set if the other server has opened this connection in order to receive this server's election
@@ -96,7 +96,7 @@ type Hello struct {
 	Receives bool
 	// Present is the incarnation of the server with the same number that is already connected; zero if there is none.
 	Present zab.Incarnation
-	// ReachedAt is the host at which this server has reached the other one. Options.Greet sets it if the other server
+	// ReachedAt is the host at which this server has reached the other one. Options.CheckHello sets it if the other server
 	// needs to learn its own host, and this server's node table has an outdated host for it. The node table in the
 	// reply then has ReachedAt instead.
 	ReachedAt string
@@ -138,7 +138,7 @@ func appendHello(dst []byte, h *Hello) []byte {
 	e.bin([]byte(h.TableText))
 	e.uint(uint64(h.port))
 	e.bin([]byte(h.refusal))
-	e.bin([]byte(h.Row))
+	e.bin([]byte(h.ServerLine))
 	e.bin([]byte(h.Proof))
 	e.uint(uint64(h.Progress))
 	e.uint(uint64(h.VotesAsOf))
@@ -176,10 +176,10 @@ func decodeHello(p []byte) (Hello, error) {
 	h.elements = n
 	if n < helloElementsMin { // this much is enough to refuse it with the reason
 		d.skip(n - 10)
-		d.end()
+		d.expectEnd()
 		return h, d.err
 	}
-	h.Row = string(d.bin())
+	h.ServerLine = string(d.bin())
 	h.Proof = string(d.bin())
 	h.Progress = zxid.Zxid(d.uint(1<<64 - 1))
 	h.VotesAsOf = zxid.Zxid(d.uint(1<<64 - 1))
@@ -196,7 +196,7 @@ func decodeHello(p []byte) (Hello, error) {
 		h.refusalCode = refusal.Code(d.bin())
 		d.skip(n - helloElements)
 	}
-	d.end()
+	d.expectEnd()
 	return h, d.err
 }
 
@@ -209,7 +209,7 @@ func (t *Transport) hello(p port, refused error) *Hello {
 		Boot:        t.opt.Boot,
 		TableHash:   t.opt.TableHash,
 		TableText:   t.opt.TableText,
-		Row:         t.opt.Row,
+		ServerLine:  t.opt.ServerLine,
 		Proof:       t.opt.Proof,
 		Progress:    t.opt.Progress,
 		Realms:      t.opt.Realms,
@@ -233,8 +233,8 @@ func (t *Transport) hello(p port, refused error) *Hello {
 	return h
 }
 
-// replyTo returns this server's hello for a server that has introduced itself with h.
-func (t *Transport) replyTo(h *Hello, p port, refused error) *Hello {
+// helloReplyTo returns this server's hello for a server that has introduced itself with h.
+func (t *Transport) helloReplyTo(h *Hello, p port, refused error) *Hello {
 	own := t.hello(p, refused)
 	own.awaitsReturn = h.CallsOnly
 	own.refusalCode = refusal.CodeFor(refused, uint32(h.Server))
@@ -276,14 +276,14 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 	h.Receives = !h.Dialled && p == portReturn
 	// Set this for dialed connections too, so that both directions lead to the same machine.
 	h.Present = t.connectedIncarnation(h.Server, p)
-	if t.opt.Greet == nil {
+	if t.opt.CheckHello == nil {
 		if _, known := t.roster.Load().peers[h.Server]; !known {
 			return false, refusal.Errorf("server %d is not in the node table", h.Server)
 		}
 		return true, nil
 	}
-	if replace, err = t.opt.Greet(h); err != nil {
-		if _, uncertain := errors.AsType[*UnsureError](err); uncertain {
+	if replace, err = t.opt.CheckHello(h); err != nil {
+		if _, uncertain := errors.AsType[*RetryLaterError](err); uncertain {
 			t.repeatHandshake(h.Server)
 		}
 		err = &refusal.Error{Reason: err}
@@ -300,14 +300,14 @@ func (t *Transport) refusalIn(h *Hello) error {
 	return refusal.By(uint32(h.Server), refusal.New(self, h.refusalCode, h.refusal))
 }
 
-// UnsureError is returned by Options.Greet to refuse a server for now. It may be accepted after it has
+// RetryLaterError is returned by Options.CheckHello to refuse a server for now. It may be accepted after it has
 // introduced itself at its known address.
-type UnsureError struct{ Err error }
+type RetryLaterError struct{ Err error }
 
-func (e *UnsureError) Error() string { return e.Err.Error() }
+func (e *RetryLaterError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the reason.
-func (e *UnsureError) Unwrap() error { return e.Err }
+func (e *RetryLaterError) Unwrap() error { return e.Err }
 
 // repeatHandshake reconnects to a peer's server_port, so that both introduce themselves again.
 func (t *Transport) repeatHandshake(id zxid.ServerID) {

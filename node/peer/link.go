@@ -38,17 +38,17 @@ type link struct {
 	queue      []queued
 	head       int // queue[:head] was sent
 	queueBytes int
-	outgoing   *outgoing    // the snapshot being sent; the queue waits for it
-	incoming   *incoming    // the snapshot being received
-	ack        *zab.Message // the next acknowledgement of the incoming snapshot to send
-	offered    *zab.Message // the other server's snapshotOffer: how much of a snapshot it already has
+	outgoing   *outgoingSnapshot // the snapshot being sent; the queue waits for it
+	incoming   *incomingSnapshot // the snapshot being received
+	ack        *zab.Message      // the next acknowledgement of the incoming snapshot to send
+	offered    *zab.Message      // the other server's snapshotOffer: how much of a snapshot it already has
 }
 
 // queued is a message or a snapshot in the queue.
 type queued struct {
 	m        zab.Message
 	bytes    int
-	snapshot *outgoing
+	snapshot *outgoingSnapshot
 }
 
 func newLink(t *Transport, c *connection, h Hello) *link {
@@ -76,7 +76,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	var old *link
 	if accepted {
 		old = t.accepted[l.peer]
-		if old != nil && !l.conn.replaces(old.incarnation) {
+		if old != nil && !l.conn.mayReplaceExisting(old.incarnation) {
 			t.mu.Unlock()
 			socket.Abort(l.conn)
 			return
@@ -88,7 +88,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	if old != nil {
 		old.fail(fmt.Errorf("%w: link %d replaces %d of server %d", ErrReplaced, l.id, old.id, l.peer))
 	}
-	t.partials.offer(l)
+	t.partials.offerResume(l)
 	t.opt.Handler.LinkUp(l.id, l.peer, l.incarnation)
 	l.goroutines.Go(l.write)
 	l.fail(l.read())
@@ -100,7 +100,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 		delete(t.accepted, l.peer)
 	}
 	t.mu.Unlock()
-	t.noteIfUnreadable(l.peer, portLeader, l.why)
+	t.logIfInvalidData(l.peer, portLeader, l.why)
 	t.opt.Log.Debug().Uint64("link", uint64(l.id)).Uint32("peer", uint32(l.peer)).Err(l.why).Msg("link ended")
 	t.opt.Handler.LinkDown(l.id, l.why)
 }
@@ -154,7 +154,7 @@ func (l *link) abandonQueue() {
 	l.mu.Unlock()
 	for _, q := range unsent {
 		if q.snapshot != nil {
-			q.snapshot.done(l.stopped(q.snapshot))
+			q.snapshot.done(l.transferError(q.snapshot))
 		}
 	}
 }
@@ -165,7 +165,7 @@ func (l *link) read() error {
 	var batch []*zab.Message
 	deliver := func() {
 		if len(batch) > 0 && !l.closing() {
-			l.t.opt.Handler.Messages(l.id, batch)
+			l.t.opt.Handler.OnMessages(l.id, batch)
 		}
 		clear(batch)
 		batch = batch[:0]
@@ -174,14 +174,14 @@ func (l *link) read() error {
 	aliased := false
 	take := func(m *zab.Message) error {
 		aliased = aliased || m.Runs != nil || m.Config != nil || m.Payload != nil
-		isSnapshot, err := l.snapshotMessage(m, deliver)
+		isSnapshot, err := l.handleSnapshotMessage(m, deliver)
 		if !isSnapshot && err == nil {
 			batch = append(batch, m)
 		}
 		return err
 	}
 	d, frames := newDecoder(nil), l.conn.frames
-	frames.onPartial = l.arriving
+	frames.onPartial = l.reportPartialMessage
 	for bytes := 0; ; {
 		p, err := frames.next()
 		if err != nil {
@@ -203,12 +203,12 @@ func (l *link) read() error {
 	}
 }
 
-// arriving tells the handler that bytes are coming in, although no message is complete yet. So a slow transfer is not
+// reportPartialMessage tells the handler that bytes are coming in, although no message is complete yet. So a slow transfer is not
 // mistaken for a dead server (rule bytes-are-life).
-func (l *link) arriving() {
+func (l *link) reportPartialMessage() {
 	if now := time.Now(); now.Sub(l.lastArriving) >= arrivingEvery && !l.closing() {
 		l.lastArriving = now
-		l.t.opt.Handler.Messages(l.id, []*zab.Message{{Kind: zab.Arriving}})
+		l.t.opt.Handler.OnMessages(l.id, []*zab.Message{{Kind: zab.Arriving}})
 	}
 }
 

@@ -31,7 +31,7 @@ func TestSendNowKeepsTheOrder(t *testing.T) {
 	for i := range n {
 		got := <-b.messages
 		if want := bytes.Repeat([]byte{byte(i)}, i%3000); got.Commit != zxid.Zxid(i) || !bytes.Equal(bytes.Join(got.Runs, nil), want) {
-			t.Fatalf("got commit %v, %d bytes, want %d, %d", got.Commit, runsBytes(&got), i, len(want))
+			t.Fatalf("got commit %v, %d bytes, want %d, %d", got.Commit, recordBytes(&got), i, len(want))
 		}
 	}
 }
@@ -51,7 +51,7 @@ func TestPushNeedsNoWriter(t *testing.T) {
 		if !l.send([]zab.Message{m}) {
 			t.Fatal("the link has ended")
 		}
-		l.push()
+		l.trySendQueued()
 		got, err := frames.next()
 		if want := AppendMessage(nil, 1, &m); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("got %x, %v, want %x", got, err, want)

@@ -41,12 +41,12 @@ func callPort(t *testing.T, l net.Listener) *connection {
 func TestCallerThatSkipsTheLogin(t *testing.T) {
 	s := cluster(t, 1)[0]
 	s.opt.Login = loginWith("pw")
-	s.opt.Greet = func(*Hello) (bool, error) {
+	s.opt.CheckHello = func(*Hello) (bool, error) {
 		t.Error("the hello was considered")
 		return true, nil
 	}
 	s.start(t)
-	for p, l := range map[port]net.Listener{portServer: s.opt.ServerListener, portLeader: s.opt.LeaderListener} {
+	for p, l := range map[port]net.Listener{portElection: s.opt.ServerListener, portLeader: s.opt.LeaderListener} {
 		conn := callPort(t, l)
 		require.NoError(t, conn.writeHello(&Hello{Version: protocolVersion, Server: 2, port: p}))
 		_, err := conn.readHello()

@@ -31,7 +31,7 @@ func assertBeginsWith(t *testing.T, encoded, released []byte) {
 	elements := func(array []byte) string {
 		d := newDecoder(array)
 		d.array(1)
-		return hex.EncodeToString(array[len(array)-d.left():])
+		return hex.EncodeToString(array[len(array)-d.remaining():])
 	}
 	got, want := elements(encoded), elements(released)
 	assert.Equal(t, want, got[:min(len(got), len(want))])
@@ -129,12 +129,12 @@ func TestReleasedHellos(t *testing.T) {
 	for text, h := range map[string]Hello{
 		"dc0011" + common + "03 c4016e c40172 c40170 08 09 01 01 c40176": {port: portReturn, Progress: 8, VotesAsOf: 9, Realms: 1, CallsOnly: true, Release: "v"},
 		"dc0011" + common + "02 c4016e c40172 c40170 08 09 00 02 c40176": {port: portLeader, Progress: 8, VotesAsOf: 9, awaitsReturn: true, Release: "v"},
-		"dc0011" + common + "01 c4016e c40172 c40170 08 09 00 04 c40176": {port: portServer, Progress: 8, VotesAsOf: 9, Removed: true, Release: "v"},
+		"dc0011" + common + "01 c4016e c40172 c40170 08 09 00 04 c40176": {port: portElection, Progress: 8, VotesAsOf: 9, Removed: true, Release: "v"},
 	} {
 		h.Version, h.Cluster = 1, [16]byte{7}
 		h.Server, h.Incarnation, h.Boot = 3, zab.Incarnation{4}, 5
 		h.TableHash, h.TableText, h.elements = 6, "t", helloElementsMin
-		h.refusal, h.Row, h.Proof = "n", "r", "p"
+		h.refusal, h.ServerLine, h.Proof = "n", "r", "p"
 		got, err := decodeHello(unhex(t, text))
 		require.NoError(t, err)
 		assert.Equal(t, h, got)
@@ -146,7 +146,7 @@ func TestReleasedFramesAndQuestions(t *testing.T) {
 	assert.Equal(t, unhex(t, "00000009 e3069283 313233343536373839"), appendFrame(nil, []byte("123456789")))
 	for text, kind := range map[string]uint64{"93 20 07 c40171": kindQuestion, "93 21 07 c40171": kindReply} {
 		sender := electionSender{askFrames: make(chan []byte, 1)}
-		require.True(t, sender.queueAskFrame(kind, 7, []byte("q")))
+		require.True(t, sender.queueRequestFrame(kind, 7, []byte("q")))
 		assertBeginsWith(t, (<-sender.askFrames)[frameHeaderSize:], unhex(t, text))
 	}
 }

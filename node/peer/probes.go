@@ -29,12 +29,12 @@ const (
 	obstacleBytesMax = 600
 )
 
-// TryLink asks a follower of this server to probe the leader_port of a candidate for leadership. It returns the address
+// ProbeLeaderPortVia asks a follower of this server to probe the leader_port of a candidate for leadership. It returns the address
 // and what has failed there. It returns "" if the follower has connected, or gives no usable reply.
-func (t *Transport) TryLink(follower, candidate zxid.ServerID) (obstacle string) {
+func (t *Transport) ProbeLeaderPortVia(follower, candidate zxid.ServerID) (obstacle string) {
 	ctx, cancel := context.WithTimeout(t.ctx, probeReplyWait)
 	defer cancel()
-	reply, _ := t.Ask(ctx, follower, fmt.Appendf(nil, probeQuestion, candidate)) // empty after an error
+	reply, _ := t.Request(ctx, follower, fmt.Appendf(nil, probeQuestion, candidate)) // empty after an error
 	obstacle, understood := strings.CutPrefix(string(reply), probeReply)
 	if !understood {
 		return ""
@@ -42,9 +42,9 @@ func (t *Transport) TryLink(follower, candidate zxid.ServerID) (obstacle string)
 	return obstacle
 }
 
-// answerQuestion handles a question from another server. If TryLink has sent the question, it probes and replies. It
+// handlePeerRequest handles a question from another server. If ProbeLeaderPortVia has sent the question, it probes and replies. It
 // passes all other questions to Options.Answer.
-func (t *Transport) answerQuestion(from zxid.ServerID, text []byte) []byte {
+func (t *Transport) handlePeerRequest(from zxid.ServerID, text []byte) []byte {
 	var candidate zxid.ServerID
 	if _, err := fmt.Sscanf(string(text), probeQuestion, &candidate); err != nil {
 		return t.opt.Answer(t.ctx, from, text)
@@ -53,7 +53,7 @@ func (t *Transport) answerQuestion(from zxid.ServerID, text []byte) []byte {
 	if leader == nil { // only this server's leader may make it dial
 		return nil
 	}
-	obstacle := t.tryLeaderPort(candidate, leader)
+	obstacle := t.probeLeaderPort(candidate, leader)
 	return []byte(probeReply + obstacle[:min(len(obstacle), obstacleBytesMax)])
 }
 
@@ -69,16 +69,16 @@ func (t *Transport) dialledLink(to zxid.ServerID) *link {
 	return nil
 }
 
-// tryLeaderPort probes the leader_port of a candidate. It makes two attempts, because a packet may get lost. The second
+// probeLeaderPort probes the leader_port of a candidate. It makes two attempts, because a packet may get lost. The second
 // attempt has the longest timeout that a real election would use. Neither attempt changes the timeouts of real dials.
-func (t *Transport) tryLeaderPort(candidate zxid.ServerID, leader *link) (obstacle string) {
+func (t *Transport) probeLeaderPort(candidate zxid.ServerID, leader *link) (obstacle string) {
 	for _, timeout := range []time.Duration{2*dialTimeout + t.dialTimeouts.Allowance(candidate), t.dialTimeouts.Longest()} {
 		if obstacle != "" {
 			pause(t.ctx, probeRetryDelay, nil)
 		}
-		for _, place := range t.roster.Load().peers[candidate].Places {
+		for _, place := range t.roster.Load().peers[candidate].Addresses {
 			address := t.resolveUnspecified(candidate, place.LeaderAddress)
-			step, err := t.tryAddress(address, timeout, leader)
+			step, err := t.probeAddress(address, timeout, leader)
 			// A lack of file descriptors is no obstacle, because in a real election this server would free some by
 			// closing clients' connections.
 			lacksFiles := errno.Is(err, syscall.EMFILE)
@@ -91,7 +91,7 @@ func (t *Transport) tryLeaderPort(candidate zxid.ServerID, leader *link) (obstac
 	return obstacle
 }
 
-func (t *Transport) tryAddress(address string, timeout time.Duration, leader *link) (dialStep, error) {
+func (t *Transport) probeAddress(address string, timeout time.Duration, leader *link) (dialStep, error) {
 	resolver.Refresh(t.ctx, probeLookupWait, address)
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
@@ -100,7 +100,7 @@ func (t *Transport) tryAddress(address string, timeout time.Duration, leader *li
 		return stepOfDial(err), err
 	}
 	defer socket.Abort(conn)
-	defer closeWith(t.ctx, conn)()
+	defer closeOnCancel(t.ctx, conn)()
 	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return stepTCP, err
 	}
@@ -108,7 +108,7 @@ func (t *Transport) tryAddress(address string, timeout time.Duration, leader *li
 		return stepLogin, asEncryptionError(conn, err)
 	}
 	if socket.TLSState(conn) != nil {
-		return stepTLS, awaitAcceptance(conn)
+		return stepTLS, closeAndAwaitPeerClose(conn)
 	}
 	// Without TLS, nothing identifies the server that has answered. But if the address resolves to the current
 	// leader's, it cannot lead to the candidate: not even a proxy could tell the two servers apart.
@@ -118,9 +118,9 @@ func (t *Transport) tryAddress(address string, timeout time.Duration, leader *li
 	return stepTCP, nil
 }
 
-// awaitAcceptance closes the sending side, and waits until the other server closes its side too. In TLS 1.3, the server
+// closeAndAwaitPeerClose closes the sending side, and waits until the other server closes its side too. In TLS 1.3, the server
 // checks the caller's certificate only after the caller has finished its handshake, so a refusal shows up only here.
-func awaitAcceptance(conn net.Conn) error {
+func closeAndAwaitPeerClose(conn net.Conn) error {
 	_ = socket.CloseWrite(conn) // ignore the error; the read below returns a more telling one
 	_, err := conn.Read(make([]byte, 1))
 	err = asEncryptionError(conn, err)

@@ -29,17 +29,17 @@ func TestQuestions(t *testing.T) {
 	b.await(1, true)
 	expect := func(to zxid.ServerID, question, want string, wantErr error) {
 		t.Helper()
-		if got, err := a.Ask(ctx, to, []byte(question)); string(got) != want || !errors.Is(err, wantErr) {
+		if got, err := a.Request(ctx, to, []byte(question)); string(got) != want || !errors.Is(err, wantErr) {
 			t.Fatalf("got %q, %v; want %q, %v", got, err, want, wantErr)
 		}
 	}
 	expect(3, "hello", "", ErrNotConnected)
 	for range answeringMax {
 		expect(2, "hello", "hello from 1", nil)
-		for !b.questions.addAnswering(answeringMax - len(stuck)) { // its goroutine ends after it has answered
+		for !b.questions.tryAddInProgress(answeringMax - len(stuck)) { // its goroutine ends after it has answered
 			time.Sleep(time.Millisecond)
 		}
-		b.questions.addAnswering(len(stuck) - answeringMax)
+		b.questions.tryAddInProgress(len(stuck) - answeringMax)
 		waiting, giveUp := context.WithCancel(ctx)
 		go func(before int) {
 			for len(stuck) == before && ctx.Err() == nil {
@@ -47,7 +47,7 @@ func TestQuestions(t *testing.T) {
 			}
 			giveUp()
 		}(len(stuck))
-		if _, err := a.Ask(waiting, 2, []byte("hang")); !errors.Is(err, context.Canceled) {
+		if _, err := a.Request(waiting, 2, []byte("hang")); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
 	}

@@ -10,16 +10,16 @@ import (
 
 // A command such as 'backup create' may run where no server can connect to it. So the command also opens the connection
 // on which a server sends to it: the return connection. A return connection has the same TLS, login and hellos as any
-// other, and Options.Greet decides whether to accept it.
+// other, and Options.CheckHello decides whether to accept it.
 //
 // Whoever opens a return connection gets the messages for the number that it claims. So a server uses one only for a
 // peer that has no address (no Places), and always dials a peer that has one
 // (design note "A backup opens its own connections").
 
-// serveBothWays is like electionSender.serve, but for a peer that waits for a return connection. It keeps the return
+// serveWithReturnConnection is like electionSender.serve, but for a peer that waits for a return connection. It keeps the return
 // connection only as long as c lasts, because after a reconnect the peer may run a release that does not support return
 // connections.
-func (s *electionSender) serveBothWays(c *connection, address string) {
+func (s *electionSender) serveWithReturnConnection(c *connection, address string) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	var receiving sync.WaitGroup
 	receiving.Go(func() { s.keepReturnConnection(ctx, address) })
@@ -34,7 +34,7 @@ func (s *electionSender) keepReturnConnection(ctx context.Context, address strin
 	for ctx.Err() == nil {
 		if c, h, err := s.t.connect(ctx, s.peer.ID, address, portReturn); err == nil {
 			started := time.Now()
-			undo := closeWith(ctx, c)
+			undo := closeOnCancel(ctx, c)
 			s.t.receiveElection(c, h)
 			undo()
 			if time.Since(started) > stableAfter {
@@ -45,21 +45,21 @@ func (s *electionSender) keepReturnConnection(ctx context.Context, address strin
 	}
 }
 
-// serveServerPort serves a connection that server_port has accepted.
-func (t *Transport) serveServerPort(c *connection, h Hello) {
+// serveElectionPort serves a connection that server_port has accepted.
+func (t *Transport) serveElectionPort(c *connection, h Hello) {
 	if !h.Receives {
 		t.receiveElection(c, h)
 		return
 	}
 	// If SetPeers has not listed the caller yet, close the connection; the caller tries again.
-	if s := t.roster.Load().senders[h.Server]; s == nil || !s.adopt(c) {
+	if s := t.roster.Load().senders[h.Server]; s == nil || !s.adoptReturnConnection(c) {
 		socket.Abort(c)
 	}
 }
 
-// adopt makes a return connection replace the present one, and reports whether it did.
-func (s *electionSender) adopt(c *connection) bool {
-	if len(s.peer.Places) > 0 {
+// adoptReturnConnection makes a return connection replace the present one, and reports whether it did.
+func (s *electionSender) adoptReturnConnection(c *connection) bool {
+	if len(s.peer.Addresses) > 0 {
 		return false
 	}
 	signal(s.reconnect)
@@ -83,7 +83,7 @@ func (s *electionSender) awaitReturnConnections() {
 			default:
 			}
 			s.dropQueued()
-			s.noteDialled(&Hello{Incarnation: c.incarnation, Present: c.present})
+			s.setPeerIncarnation(&Hello{Incarnation: c.incarnation, Present: c.present})
 			s.serve(c)
 		case <-s.ctx.Done():
 			return

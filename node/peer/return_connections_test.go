@@ -102,7 +102,7 @@ func TestReturnConnectionNeedsACertificate(t *testing.T) {
 
 func TestRefusedReturnConnectionGetsOnlyTheReason(t *testing.T) {
 	member, _ := memberAndCommand(t)
-	member.opt.Greet = func(h *Hello) (bool, error) {
+	member.opt.CheckHello = func(h *Hello) (bool, error) {
 		assert.True(t, h.Receives)
 		return false, errors.New("no token")
 	}
@@ -116,7 +116,7 @@ func TestRefusedReturnConnectionGetsOnlyTheReason(t *testing.T) {
 	require.ErrorIs(t, err, io.EOF)
 }
 
-// The transport keeps this rule even if Greet accepts the caller.
+// The transport keeps this rule even if CheckHello accepts the caller.
 func TestMessagesOfAPeerWithAnAddressGoOnlyThere(t *testing.T) {
 	s := cluster(t, 2)
 	s[0].start(t)
@@ -141,8 +141,8 @@ func TestEarlierReleaseGetsNoReturnConnection(t *testing.T) {
 		conn := &connection{Conn: raw, frames: newFrameReader(raw, FrameBytesMax)}
 		h, err := conn.readHello()
 		require.NoError(t, err)
-		require.Equal(t, portServer, h.port)
-		require.NoError(t, conn.writeHello(&Hello{Version: protocolVersion, Server: 1, port: portServer}))
+		require.Equal(t, portElection, h.port)
+		require.NoError(t, conn.writeHello(&Hello{Version: protocolVersion, Server: 1, port: portElection}))
 		require.NoError(t, (<-command.hellos).Refused)
 		require.NoError(t, raw.Close())
 	}

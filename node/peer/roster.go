@@ -21,8 +21,8 @@ func (t *Transport) Peers() []addressing.Contact {
 	return slices.Collect(maps.Values(t.roster.Load().peers))
 }
 
-// Hears reports whether server id is connected to this server's server_port.
-func (t *Transport) Hears(id zxid.ServerID) bool {
+// IsConnected reports whether server id is connected to this server's server_port.
+func (t *Transport) IsConnected(id zxid.ServerID) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.electionConns[id] != nil
@@ -42,7 +42,7 @@ func (t *Transport) SetPeers(peers []addressing.Contact) {
 			continue
 		}
 		next.peers[p.ID] = p
-		if s := old.senders[p.ID]; s != nil && slices.Equal(s.peer.Places, p.Places) {
+		if s := old.senders[p.ID]; s != nil && slices.Equal(s.peer.Addresses, p.Addresses) {
 			next.senders[p.ID] = s
 			delete(removed, p.ID)
 			continue

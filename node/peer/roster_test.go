@@ -19,16 +19,16 @@ func TestGuestIsDialledOnlyWhileItIsAPeer(t *testing.T) {
 	s := cluster(t, 3)
 	all := s[0].opt.Peers
 	s[0].opt.Peers = all[:2]
-	s[0].opt.Greet = func(h *Hello) (bool, error) {
-		if h.Row != "server.3=here" {
+	s[0].opt.CheckHello = func(h *Hello) (bool, error) {
+		if h.ServerLine != "server.3=here" {
 			return false, errors.New("who is that?")
 		}
 		return false, nil
 	}
-	s[2].opt.Row = "server.3=here"
+	s[2].opt.ServerLine = "server.3=here"
 	s[0].start(t)
 	s[2].start(t)
-	if h := <-s[0].hellos; h.Server != 3 || h.Refused != nil || h.Row != "server.3=here" {
+	if h := <-s[0].hellos; h.Server != 3 || h.Refused != nil || h.ServerLine != "server.3=here" {
 		t.Fatalf("the guest's hello: got %+v", h)
 	}
 	s[2].Dial(1)
@@ -68,7 +68,7 @@ func TestPeersAreKnownBeforeTheyAreDialled(t *testing.T) {
 	// With so many peers, the first sender has time to run before SetPeers returns.
 	var peers []addressing.Contact
 	for id := zxid.ServerID(2); id < 1000; id++ {
-		peers = append(peers, addressing.Contact{ID: id, Places: s.opt.Peers[0].Places})
+		peers = append(peers, addressing.Contact{ID: id, Addresses: s.opt.Peers[0].Addresses})
 	}
 	s.SetPeers(peers)
 	if !<-known {
@@ -76,11 +76,11 @@ func TestPeersAreKnownBeforeTheyAreDialled(t *testing.T) {
 	}
 }
 
-// TestUnknownServerIsRefused: without Greet, unknown servers are refused and told the reason.
+// TestUnknownServerIsRefused: without CheckHello, unknown servers are refused and told the reason.
 func TestUnknownServerIsRefused(t *testing.T) {
 	s := cluster(t, 2)
 	s[0].opt.Peers = nil
-	s[0].opt.Greet = func(*Hello) (bool, error) { return false, errors.New("no server is let in") }
+	s[0].opt.CheckHello = func(*Hello) (bool, error) { return false, errors.New("no server is let in") }
 	s[0].start(t)
 	s[1].start(t)
 	if h := <-s[0].hellos; !errors.Is(h.Refused, ErrHello) {
@@ -97,8 +97,8 @@ func TestPeerAtAnotherAddress(t *testing.T) {
 	at := s[0].opt.Peers[1]
 	nowhere := listenLoopback(t)
 	_ = nowhere.Close()
-	dead := addressing.Place{ServerAddress: nowhere.Addr().String(), LeaderAddress: nowhere.Addr().String()}
-	s[0].opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{dead, at.Places[0]}}}
+	dead := addressing.PeerAddresses{ElectionAddress: nowhere.Addr().String(), LeaderAddress: nowhere.Addr().String()}
+	s[0].opt.Peers = []addressing.Contact{{ID: 2, Addresses: []addressing.PeerAddresses{dead, at.Addresses[0]}}}
 	s[0].start(t)
 	s[1].start(t)
 	s[0].Dial(2)
@@ -129,7 +129,7 @@ func TestUnknownHostIsReported(t *testing.T) {
 func TestPeerWithoutAnAddress(t *testing.T) {
 	s := cluster(t, 2)
 	anywhere := strings.Replace(s[1].opt.ServerListener.Addr().String(), "127.0.0.1", "0.0.0.0", 1)
-	s[0].opt.Peers = []addressing.Contact{{ID: 2, Places: []addressing.Place{{ServerAddress: anywhere, LeaderAddress: anywhere}}}}
+	s[0].opt.Peers = []addressing.Contact{{ID: 2, Addresses: []addressing.PeerAddresses{{ElectionAddress: anywhere, LeaderAddress: anywhere}}}}
 	s[0].opt.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == anywhere { // as if it ran on another machine
 			return nil, net.ErrClosed
@@ -138,7 +138,7 @@ func TestPeerWithoutAnAddress(t *testing.T) {
 	}
 	s[0].start(t)
 	s[1].start(t)
-	for deadline := time.Now().Add(time.Minute); !s[1].Hears(1); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !s[1].IsConnected(1); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("server 1 does not connect to server 2")
 		}

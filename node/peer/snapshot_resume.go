@@ -23,8 +23,8 @@ type ResumableSink interface {
 	Resume(id zab.LinkID)
 }
 
-// partial is the part of a snapshot that has been written so far.
-type partial struct {
+// partialSnapshot is the part of a snapshot that has been written so far.
+type partialSnapshot struct {
 	sink    SnapshotSink
 	from    zxid.ServerID
 	zxid    zxid.Zxid
@@ -33,16 +33,16 @@ type partial struct {
 	sum     uint32
 }
 
-// partials keeps the most recent incoming snapshot if its link has broken. Sinks are aborted while mu is held, so that
+// partialSnapshots keeps the most recent incoming snapshot if its link has broken. Sinks are aborted while mu is held, so that
 // the next sink can safely use the same file.
-type partials struct {
+type partialSnapshots struct {
 	mu     sync.Mutex
-	latest *partial
+	latest *partialSnapshot
 	expiry *time.Timer // not nil while the latest snapshot is kept
 }
 
 // open returns where to write a snapshot that begins or resumes.
-func (s *partials) open(l *link, in *incoming) (*partial, error) {
+func (s *partialSnapshots) open(l *link, in *incomingSnapshot) (*partialSnapshot, error) {
 	s.mu.Lock()
 	p := s.release()
 	sameSnapshot := p != nil && p.from == l.peer && p.zxid == in.zxid && p.size == in.size
@@ -54,7 +54,7 @@ func (s *partials) open(l *link, in *incoming) (*partial, error) {
 	if p != nil {
 		p.sink.Abort()
 	}
-	p = &partial{from: l.peer, zxid: in.zxid, size: in.size}
+	p = &partialSnapshot{from: l.peer, zxid: in.zxid, size: in.size}
 	s.latest = p
 	s.mu.Unlock()
 	if in.resumeOffset > 0 {
@@ -66,7 +66,7 @@ func (s *partials) open(l *link, in *incoming) (*partial, error) {
 }
 
 // release stops the expiry of the kept snapshot and returns it; nil if none is kept. s.mu is held.
-func (s *partials) release() *partial {
+func (s *partialSnapshots) release() *partialSnapshot {
 	if s.expiry == nil {
 		return nil
 	}
@@ -76,7 +76,7 @@ func (s *partials) release() *partial {
 }
 
 // keep keeps a snapshot whose link has ended, or aborts it if it cannot be resumed.
-func (s *partials) keep(p *partial, why error) {
+func (s *partialSnapshots) keep(p *partialSnapshot, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, resumable := p.sink.(ResumableSink)
@@ -88,7 +88,7 @@ func (s *partials) keep(p *partial, why error) {
 	s.expiry = time.AfterFunc(partialRetention, s.discard)
 }
 
-func (s *partials) discard() {
+func (s *partialSnapshots) discard() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if p := s.release(); p != nil {
@@ -96,8 +96,8 @@ func (s *partials) discard() {
 	}
 }
 
-// offer tells the server at the other end of a new link how much of its snapshot this server already has.
-func (s *partials) offer(l *link) {
+// offerResume tells the server at the other end of a new link how much of its snapshot this server already has.
+func (s *partialSnapshots) offerResume(l *link) {
 	if !s.mu.TryLock() { // the lock may be held during disk I/O, for which the link must not wait
 		return
 	}
@@ -108,8 +108,8 @@ func (s *partials) offer(l *link) {
 	}
 }
 
-// resumeAt returns the offset at which the receiver has offered to resume the snapshot, or 0. An offer is used only once.
-func (l *link) resumeAt(out *outgoing) int64 {
+// offeredResumeOffset returns the offset at which the receiver has offered to resume the snapshot, or 0. An offer is used only once.
+func (l *link) offeredResumeOffset(out *outgoingSnapshot) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if m := l.offered; m != nil && m.Zxid == out.zxid && m.Seq <= uint64(out.size) {

@@ -14,8 +14,8 @@ import (
 // and pings arrive even if the disk is slow (rule pings-overtake). The link's other messages wait at the sender until
 // the receiver has finished.
 
-// outgoing is a snapshot to send.
-type outgoing struct {
+// outgoingSnapshot is a snapshot to send.
+type outgoingSnapshot struct {
 	zxid   zxid.Zxid
 	r      io.ReaderAt
 	size   int64
@@ -27,8 +27,8 @@ type outgoing struct {
 	finished bool  // under link.mu
 }
 
-func newOutgoing(z zxid.Zxid, r io.ReaderAt, size int64, done func(error)) *outgoing {
-	return &outgoing{
+func newOutgoingSnapshot(z zxid.Zxid, r io.ReaderAt, size int64, done func(error)) *outgoingSnapshot {
+	return &outgoingSnapshot{
 		zxid:   z,
 		r:      r,
 		size:   size,
@@ -38,7 +38,7 @@ func newOutgoing(z zxid.Zxid, r io.ReaderAt, size int64, done func(error)) *outg
 	}
 }
 
-func (l *link) sendSnapshot(out *outgoing) bool {
+func (l *link) sendSnapshot(out *outgoingSnapshot) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.draining != nil || l.why != nil || l.queueBytes+messageOverhead > LinkQueueBytesMax {
@@ -51,10 +51,10 @@ func (l *link) sendSnapshot(out *outgoing) bool {
 }
 
 // startSnapshot starts to send a snapshot. The writer calls it with the lock held.
-func (l *link) startSnapshot(out *outgoing) {
+func (l *link) startSnapshot(out *outgoingSnapshot) {
 	l.outgoing = out
 	l.goroutines.Go(func() {
-		err := l.feed(out)
+		err := l.streamSnapshot(out)
 		l.mu.Lock()
 		l.outgoing = nil
 		l.mu.Unlock()
@@ -66,10 +66,10 @@ func (l *link) startSnapshot(out *outgoing) {
 	})
 }
 
-// feed reads the snapshot and passes it to the writer piece by piece.
-func (l *link) feed(out *outgoing) error {
+// streamSnapshot reads the snapshot and passes it to the writer piece by piece.
+func (l *link) streamSnapshot(out *outgoingSnapshot) error {
 	begin := zab.Message{Kind: snapshotBegin, Zxid: out.zxid, Seq: uint64(out.size)}
-	off, prefixSum := l.resumeAt(out), crc32.New(castagnoli)
+	off, prefixSum := l.offeredResumeOffset(out), crc32.New(castagnoli)
 	if off > 0 {
 		begin.Kind = snapshotResume
 		if _, err := io.CopyN(prefixSum, io.NewSectionReader(out.r, 0, off), off); err != nil {
@@ -78,7 +78,7 @@ func (l *link) feed(out *outgoing) error {
 		l.t.opt.Log.Info().Uint32("server", uint32(l.peer)).Int64("at_byte", off).Int64("bytes", out.size).
 			Msg("resuming the transfer of a snapshot")
 	}
-	if err := l.sendPiece(out, begin); err != nil {
+	if err := l.sendChunk(out, begin); err != nil {
 		return err
 	}
 	sum := prefixSum.Sum32()
@@ -88,33 +88,33 @@ func (l *link) feed(out *outgoing) error {
 			return fmt.Errorf("peer: snapshot %v: read %d bytes at %d of %d: %w", out.zxid, len(chunk), off, out.size, err)
 		}
 		sum = crc32.Update(sum, castagnoli, chunk)
-		err := l.await(out, func() bool { return off+int64(len(chunk)) <= out.acked+SnapshotWindowBytes })
+		err := l.awaitAcks(out, func() bool { return off+int64(len(chunk)) <= out.acked+SnapshotWindowBytes })
 		if err != nil {
 			return err
 		}
-		if err := l.sendPiece(out, zab.Message{Kind: snapshotChunk, Seq: uint64(off), Payload: chunk}); err != nil {
+		if err := l.sendChunk(out, zab.Message{Kind: snapshotChunk, Seq: uint64(off), Payload: chunk}); err != nil {
 			return err
 		}
 		off += int64(len(chunk))
 	}
-	if err := l.sendPiece(out, zab.Message{Kind: snapshotEnd, Seq: uint64(sum)}); err != nil {
+	if err := l.sendChunk(out, zab.Message{Kind: snapshotEnd, Seq: uint64(sum)}); err != nil {
 		return err
 	}
-	return l.await(out, func() bool { return out.finished })
+	return l.awaitAcks(out, func() bool { return out.finished })
 }
 
-func (l *link) sendPiece(out *outgoing, m zab.Message) error {
+func (l *link) sendChunk(out *outgoingSnapshot, m zab.Message) error {
 	select {
 	case out.pieces <- m:
 		l.signal()
 		return nil
 	case <-l.ended:
-		return l.stopped(out)
+		return l.transferError(out)
 	}
 }
 
-// await waits until the receiver's acknowledgements make the given condition true.
-func (l *link) await(out *outgoing, ok func() bool) error {
+// awaitAcks waits until the receiver's acknowledgements make the given condition true.
+func (l *link) awaitAcks(out *outgoingSnapshot, ok func() bool) error {
 	for {
 		l.mu.Lock()
 		good := ok()
@@ -125,18 +125,18 @@ func (l *link) await(out *outgoing, ok func() bool) error {
 		select {
 		case <-out.credit:
 		case <-l.ended:
-			return l.stopped(out)
+			return l.transferError(out)
 		}
 	}
 }
 
-func (l *link) stopped(out *outgoing) error {
+func (l *link) transferError(out *outgoingSnapshot) error {
 	return fmt.Errorf("peer: snapshot %v was not sent: %w", out.zxid, l.why)
 }
 
-// incoming is a snapshot being received. The reader checks the order of its pieces; another goroutine writes
+// incomingSnapshot is a snapshot being received. The reader checks the order of its pieces; another goroutine writes
 // them.
-type incoming struct {
+type incomingSnapshot struct {
 	zxid         zxid.Zxid
 	size         int64
 	resumeOffset int64 // the offset at which the transfer resumes; 0 for a new transfer
@@ -145,9 +145,9 @@ type incoming struct {
 	pieces       chan *zab.Message
 }
 
-// snapshotMessage handles m if it belongs to a snapshot. Before a snapshot begins, it calls the function 'deliver', so
+// handleSnapshotMessage handles m if it belongs to a snapshot. Before a snapshot begins, it calls the function 'deliver', so
 // that earlier messages stay ahead of the snapshot.
-func (l *link) snapshotMessage(m *zab.Message, deliver func()) (isSnapshot bool, err error) {
+func (l *link) handleSnapshotMessage(m *zab.Message, deliver func()) (isSnapshot bool, err error) {
 	l.mu.Lock()
 	in := l.incoming
 	l.mu.Unlock()
@@ -166,16 +166,16 @@ func (l *link) snapshotMessage(m *zab.Message, deliver func()) (isSnapshot bool,
 		l.startReceiving(m)
 		return true, nil
 	case snapshotChunk, snapshotEnd:
-		l.arriving()
-		return true, in.take(m)
+		l.reportPartialMessage()
+		return true, in.addChunk(m)
 	case snapshotAcknowledge:
-		l.arriving()
-		return true, l.acknowledged(m)
+		l.reportPartialMessage()
+		return true, l.handleSnapshotAck(m)
 	case zab.Ping, zab.Pong:
 		if in != nil && in.ended {
 			// Verifying a large snapshot takes a long time. Report activity in the meantime, so that the transfer is
 			// not given up.
-			l.arriving()
+			l.reportPartialMessage()
 		}
 		return false, nil
 	}
@@ -186,7 +186,7 @@ func (l *link) snapshotMessage(m *zab.Message, deliver func()) (isSnapshot bool,
 }
 
 func (l *link) startReceiving(m *zab.Message) {
-	in := &incoming{zxid: m.Zxid, size: int64(m.Seq), pieces: make(chan *zab.Message, snapshotChunksBuffered)}
+	in := &incomingSnapshot{zxid: m.Zxid, size: int64(m.Seq), pieces: make(chan *zab.Message, snapshotChunksBuffered)}
 	if m.Kind == snapshotResume {
 		in.resumeOffset, in.off = l.resumeOffset, l.resumeOffset
 	}
@@ -194,15 +194,15 @@ func (l *link) startReceiving(m *zab.Message) {
 	l.incoming = in
 	l.mu.Unlock()
 	l.goroutines.Go(func() {
-		if err := l.receive(in); err != nil {
+		if err := l.receiveSnapshot(in); err != nil {
 			l.fail(err)
 		}
 	})
 }
 
-// take checks a chunk or the end and passes it on. It never waits, because a sender that respects the window
+// addChunk checks a chunk or the end and passes it on. It never waits, because a sender that respects the window
 // cannot fill the channel.
-func (in *incoming) take(m *zab.Message) error {
+func (in *incomingSnapshot) addChunk(m *zab.Message) error {
 	switch {
 	case in == nil || in.ended:
 		return fmt.Errorf("%w: snapshot data without a snapshot", ErrProtocol)
@@ -223,8 +223,8 @@ func (in *incoming) take(m *zab.Message) error {
 	}
 }
 
-// receive writes a snapshot to the handler's sink.
-func (l *link) receive(in *incoming) error {
+// receiveSnapshot writes a snapshot to the handler's sink.
+func (l *link) receiveSnapshot(in *incomingSnapshot) error {
 	progress, err := l.t.partials.open(l, in)
 	if err != nil {
 		return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
@@ -246,7 +246,7 @@ func (l *link) receive(in *incoming) error {
 			if err := sink.Finish(); err != nil {
 				return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
 			}
-			l.confirm(progress.written, true)
+			l.sendSnapshotAck(progress.written, true)
 			return nil
 		}
 		if _, err := sink.Write(m.Payload); err != nil {
@@ -255,12 +255,12 @@ func (l *link) receive(in *incoming) error {
 		}
 		progress.sum = crc32.Update(progress.sum, castagnoli, m.Payload)
 		progress.written += int64(len(m.Payload))
-		l.confirm(progress.written, false)
+		l.sendSnapshotAck(progress.written, false)
 	}
 }
 
-// confirm tells the sender how much is written. Only the latest number matters.
-func (l *link) confirm(written int64, finished bool) {
+// sendSnapshotAck tells the sender how much is written. Only the latest number matters.
+func (l *link) sendSnapshotAck(written int64, finished bool) {
 	l.mu.Lock()
 	if finished {
 		l.incoming = nil
@@ -270,7 +270,7 @@ func (l *link) confirm(written int64, finished bool) {
 	l.signal()
 }
 
-func (l *link) acknowledged(m *zab.Message) error {
+func (l *link) handleSnapshotAck(m *zab.Message) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := l.outgoing

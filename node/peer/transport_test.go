@@ -37,7 +37,7 @@ func TestLinkKeepsOrderBothWays(t *testing.T) {
 		got := <-a.messages
 		want := bytes.Repeat([]byte{byte(i)}, i%20_000)
 		if got.Commit != zxid.Zxid(i) || !bytes.Equal(bytes.Join(got.Runs, nil), want) {
-			t.Fatalf("at a: got commit %v, %d bytes, want %d, %d", got.Commit, runsBytes(&got), i, len(want))
+			t.Fatalf("at a: got commit %v, %d bytes, want %d, %d", got.Commit, recordBytes(&got), i, len(want))
 		}
 	}
 	if n := a.linkCount(); n != 1 {
@@ -201,13 +201,13 @@ func TestNewestLinkOfAPeerCounts(t *testing.T) {
 }
 
 // TestSecondServerCannotTakeLink: only a server with the same data directory may replace an existing link,
-// unless Greet allows it. Once, a server that was started twice disconnected the right one ten times a
+// unless CheckHello allows it. Once, a server that was started twice disconnected the right one ten times a
 // second.
 func TestSecondServerCannotTakeLink(t *testing.T) {
 	s := cluster(t, 3)
 	right, second := zab.Incarnation{2}, zab.Incarnation{66}
 	var mayReplace atomic.Bool
-	s[0].opt.Greet = func(h *Hello) (bool, error) { return mayReplace.Load(), nil }
+	s[0].opt.CheckHello = func(h *Hello) (bool, error) { return mayReplace.Load(), nil }
 	s[2].opt.Self, s[2].opt.Incarnation = 2, second
 	for _, x := range s {
 		x.start(t)
@@ -239,7 +239,7 @@ func TestSecondServerCannotTakeLink(t *testing.T) {
 func TestHelloNamesPresentServer(t *testing.T) {
 	s := cluster(t, 3)
 	seen := make(chan zab.Incarnation, 100)
-	s[0].opt.Greet = func(h *Hello) (bool, error) {
+	s[0].opt.CheckHello = func(h *Hello) (bool, error) {
 		if h.Incarnation == (zab.Incarnation{66}) && h.port == portLeader {
 			seen <- h.Present
 		}
@@ -278,9 +278,9 @@ func TestHellosRefused(t *testing.T) {
 		change func(a, b *Options)
 		want   string
 	}{
-		{"refused by Greet", func(_, b *Options) { b.Greet = func(*Hello) (bool, error) { return false, errors.New("no") } }, ": no"},
+		{"refused by Greet", func(_, b *Options) { b.CheckHello = func(*Hello) (bool, error) { return false, errors.New("no") } }, ": no"},
 		{"unknown number", func(a, b *Options) { b.Peers = nil }, "not in the node table"},
-		{"swapped ports", func(a, b *Options) { a.Peers[1].Places[0].LeaderAddress = a.Peers[1].Places[0].ServerAddress }, "a connection for leader_port"},
+		{"swapped ports", func(a, b *Options) { a.Peers[1].Addresses[0].LeaderAddress = a.Peers[1].Addresses[0].ElectionAddress }, "a connection for leader_port"},
 	}
 	for _, test := range tests {
 		s := cluster(t, 2)
@@ -492,7 +492,7 @@ func TestOneDialAtATime(t *testing.T) {
 	s := cluster(t, 2)
 	finishDial, dials := make(chan struct{}), make(chan string, 10)
 	s[0].opt.Dial = func(_ context.Context, _, address string) (net.Conn, error) {
-		if address == s[0].opt.Peers[1].Places[0].LeaderAddress {
+		if address == s[0].opt.Peers[1].Addresses[0].LeaderAddress {
 			dials <- address
 			<-finishDial
 		}

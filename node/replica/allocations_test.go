@@ -109,7 +109,7 @@ func (r *threeReplicas) carryOut(i int, rd *Ready) bool {
 		if to == i {
 			to = link[1]
 		}
-		r.count(to, func() { r.replicas[to].Message(rd.Send[k].Link, &rd.Send[k].M) })
+		r.count(to, func() { r.replicas[to].HandleMessage(rd.Send[k].Link, &rd.Send[k].M) })
 	}
 	if rd.Dial != 0 {
 		r.links = append(r.links, [2]int{i, int(rd.Dial - 1)})
@@ -135,9 +135,9 @@ func (r *threeReplicas) Reply(_ uint64, _ zxid.Zxid, txn *tree.Transaction, res 
 	r.replies++
 }
 
-func (r *threeReplicas) Spent() int { return 0 }
+func (r *threeReplicas) TakeReplyCost() int { return 0 }
 
-func (r *threeReplicas) Written(*tree.Transaction, *tree.Result) {}
+func (r *threeReplicas) OnWriteApplied(*tree.Transaction, *tree.Result) {}
 
 func (r *threeReplicas) SessionClosed(*tree.Result) {}
 
@@ -158,7 +158,7 @@ func (r *threeReplicas) server(role zab.Role) int {
 func (r *threeReplicas) submit(i, n int, txn []byte) {
 	before := r.replies
 	framed := bytes.Repeat(tree.Frame(nil, txn), n)
-	r.count(i, func() { r.replicas[i].SubmitAwaited(framed) })
+	r.count(i, func() { r.replicas[i].SubmitWithRetry(framed) })
 	r.settle()
 	if r.replies != before+n {
 		r.t.Fatalf("%d of %d transactions were answered", r.replies-before, n)

@@ -58,13 +58,13 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 	}
 	r.backlog.drop(done)
 	r.reportBacklog()
-	r.considerExpiry()
+	r.startExpiryIfReady()
 	return len(r.backlog.records) > 0
 }
 
 // applyRecord applies one record, tells the sink about the result, and returns the cost of both.
 func (r *Replica) applyRecord(rec *record.Record, sink Sink) (cost int) {
-	txn, result := r.state.applyAndExport(rec, sink)
+	txn, result := r.state.applyInPlace(rec, sink)
 	if txn == nil {
 		return 1
 	}
@@ -75,5 +75,5 @@ func (r *Replica) applyRecord(rec *record.Record, sink Sink) (cost int) {
 	}
 	r.updateSessions(txn, result, sink)
 	// Rearranging the tree's memory, and the sink's replies and events, take time too.
-	return result.Cost + r.state.Tree.Repacked() + sink.Spent()
+	return result.Cost + r.state.Tree.Repacked() + sink.TakeReplyCost()
 }

@@ -48,7 +48,7 @@ func TestFollowerThatAppliesSlowlyLags(t *testing.T) {
 	follower := newTestFollower(t)
 	follower.propose(follower.last.Zxid+1, record.Transaction, createTransaction(2, "/a"))
 	for now := clock.Millis(1000); now < 1200+follower.core.SyncLimit(); now += 50 {
-		follower.Message(follower.link, &zab.Message{Kind: zab.Ping, Commit: follower.last.Zxid})
+		follower.HandleMessage(follower.link, &zab.Message{Kind: zab.Ping, Commit: follower.last.Zxid})
 		follower.core.Tick(now)
 		follower.store()
 	}

@@ -32,8 +32,8 @@ const (
 	mismatchLasts = 3 * compareEvery
 )
 
-// comparison is the state of this server's tree comparisons. It is reset when the leader changes.
-type comparison struct {
+// digestComparison is the state of this server's tree comparisons. It is reset when the leader changes.
+type digestComparison struct {
 	wanted zxid.Zxid // the record after which this server must report its digest; 0 for none
 
 	// Only a leader uses the following fields.
@@ -47,41 +47,41 @@ type foundMismatch struct {
 	until  clock.Millis
 }
 
-// Mismatch returns how the servers' trees differ, or nil if no recent comparison has found a difference. Each
+// DigestMismatch returns how the servers' trees differ, or nil if no recent comparison has found a difference. Each
 // comparison that finds a difference yields a new pointer, so the caller can tell a new result from a known one.
-func (r *Replica) Mismatch() *digests.Mismatch {
+func (r *Replica) DigestMismatch() *digests.Mismatch {
 	if r.now >= r.mismatch.until {
 		return nil
 	}
 	return r.mismatch.result
 }
 
-// compareIfDue begins a leader's next round.
-func (r *Replica) compareIfDue() {
+// compareDigestsIfDue begins a leader's next round.
+func (r *Replica) compareDigestsIfDue() {
 	c := &r.comparison
 	switch {
 	case !r.core.IsLeader() || !r.core.Serving():
 		c.nextRound = 0
 	case c.nextRound == 0:
-		c.nextRound = r.withPingAfter(firstComparisonAfter)
+		c.nextRound = r.alignToPingInterval(firstComparisonAfter)
 	case r.now >= c.nextRound:
-		c.nextRound = r.withPingAfter(compareEvery)
-		r.endComparison() // end the previous round without the servers that have not answered
-		r.beginComparison()
+		c.nextRound = r.alignToPingInterval(compareEvery)
+		r.endDigestComparison() // end the previous round without the servers that have not answered
+		r.beginDigestComparison()
 	}
 }
 
-// withPingAfter returns the time at which the given delay ends, if it is counted from the start of the current ping
+// alignToPingInterval returns the time at which the given delay ends, if it is counted from the start of the current ping
 // interval. An idle leader wakes up for its pings anyway, so a comparison causes no extra wake-up.
-func (r *Replica) withPingAfter(delay clock.Millis) clock.Millis {
+func (r *Replica) alignToPingInterval(delay clock.Millis) clock.Millis {
 	return r.now - r.now%r.opt.Zab.Timing.Ping + delay
 }
 
-func (r *Replica) beginComparison() {
+func (r *Replica) beginDigestComparison() {
 	at := r.core.Last()
 	asked := []zxid.ServerID{r.opt.Zab.Self}
 	for _, f := range r.core.Followers() {
-		if f.UpToDate && f.Server < HelperNumbers {
+		if f.UpToDate && f.Server < FirstTransientID {
 			asked = append(asked, f.Server)
 			r.core.SendToFollower(f.Server, zab.Message{Kind: digestRequest, Seq: uint64(at)})
 		}
@@ -91,11 +91,11 @@ func (r *Replica) beginComparison() {
 		voters = append(voters, v.ID)
 	}
 	r.comparison.round = digests.NewRound(at, asked, voters)
-	r.wantDigestAfter(at)
+	r.scheduleDigestReport(at)
 }
 
-// wantDigestAfter makes this server report its digest as soon as it has applied the record z.
-func (r *Replica) wantDigestAfter(z zxid.Zxid) {
+// scheduleDigestReport makes this server report its digest as soon as it has applied the record z.
+func (r *Replica) scheduleDigestReport(z zxid.Zxid) {
 	r.comparison.wanted = z
 	if r.state.Zxid == z {
 		r.reportDigest()
@@ -119,12 +119,12 @@ func (r *Replica) addDigest(server zxid.ServerID, at zxid.Zxid, digest uint64) {
 	}
 	round.Add(server, at, digest)
 	if round.Complete() {
-		r.endComparison()
+		r.endDigestComparison()
 	}
 }
 
-// endComparison ends the current round. If the digests differ, it sends the result to all servers that have replied.
-func (r *Replica) endComparison() {
+// endDigestComparison ends the current round. If the digests differ, it sends the result to all servers that have replied.
+func (r *Replica) endDigestComparison() {
 	round := r.comparison.round
 	if round == nil {
 		return
@@ -145,8 +145,8 @@ func (r *Replica) noteMismatch(m *digests.Mismatch) {
 	r.mismatch = foundMismatch{result: m, until: r.now + mismatchLasts}
 }
 
-// comparisonMessage handles the messages of this file.
-func (r *Replica) comparisonMessage(id zab.LinkID, m *zab.Message) {
+// handleDigestMessage handles the messages of this file.
+func (r *Replica) handleDigestMessage(id zab.LinkID, m *zab.Message) {
 	at := zxid.Zxid(m.Seq)
 	switch from, _ := r.core.Sender(id); {
 	case from == 0: // the link is no longer in use
@@ -155,7 +155,7 @@ func (r *Replica) comparisonMessage(id zab.LinkID, m *zab.Message) {
 			r.addDigest(from, at, binary.LittleEndian.Uint64(m.Payload))
 		}
 	case m.Kind == digestRequest:
-		r.wantDigestAfter(at)
+		r.scheduleDigestReport(at)
 	case m.Kind == digestMismatch:
 		r.noteMismatch(digests.DecodeMismatch(at, m.Payload))
 	}

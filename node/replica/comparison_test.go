@@ -15,7 +15,7 @@ func TestFollowerReportsItsDigestWithinABatch(t *testing.T) {
 	reference.commit(createTransaction(2, "/a"))
 
 	follower := newTestFollower(t)
-	follower.Message(follower.link, &zab.Message{Kind: digestRequest, Seq: uint64(reference.state.Zxid)})
+	follower.HandleMessage(follower.link, &zab.Message{Kind: digestRequest, Seq: uint64(reference.state.Zxid)})
 	for _, path := range []string{"/a", "/b"} {
 		follower.propose(follower.last.Zxid+1, record.Transaction, createTransaction(2, path))
 	}

@@ -26,12 +26,12 @@ func TestSealMarksOnlyCommittedRecords(t *testing.T) {
 	r.Tick(1000, 1000)
 	r.Core().Follow(1)
 	r.core.LinkUp(1, 1, zab.Incarnation{})
-	r.Message(1, &zab.Message{Kind: zab.NewEpoch, Epoch: 2, Seq: 1})
+	r.HandleMessage(1, &zab.Message{Kind: zab.NewEpoch, Epoch: 2, Seq: 1})
 	for _, op := range r.Ready().Persist {
 		r.core.Persisted(op.Seq)
 	}
-	r.Message(1, &zab.Message{Kind: zab.Truncate, Epoch: 2, Zxid: epoch1.Zxid})
-	r.Message(1, &zab.Message{Kind: zab.Proposal, Epoch: 2, Prev: epoch1.Zxid, Runs: [][]byte{epoch2.Raw}, Commit: epoch2.Zxid})
+	r.HandleMessage(1, &zab.Message{Kind: zab.Truncate, Epoch: 2, Zxid: epoch1.Zxid})
+	r.HandleMessage(1, &zab.Message{Kind: zab.Proposal, Epoch: 2, Prev: epoch1.Zxid, Runs: [][]byte{epoch2.Raw}, Commit: epoch2.Zxid})
 	if !r.Ready().Apply {
 		t.Fatal("nothing to apply")
 	}
@@ -39,7 +39,7 @@ func TestSealMarksOnlyCommittedRecords(t *testing.T) {
 	if got := r.State().Zxid; got != epoch2.Zxid {
 		t.Fatalf("applied %s, want %s", got, epoch2.Zxid)
 	}
-	if got := r.Decided(); got != epoch1.Zxid {
+	if got := r.LastAppliedAndDurable(); got != epoch1.Zxid {
 		t.Errorf("a seal may say %s, want %s: the log still ends with %s", got, epoch1.Zxid, orphan.Zxid)
 	}
 }

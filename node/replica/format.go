@@ -13,20 +13,20 @@ import (
 // every server can read that format. The check protects only the cluster's availability. The data would be safe even
 // without the check, because a server of an earlier release stops at the first record of format 3.
 
-func asksForFormat(reconfig *tree.Transaction) bool {
+func requestsFormatUpgrade(reconfig *tree.Transaction) bool {
 	var req wire.ReconfigRequest
 	body := wire.NewReader(reconfig.Body)
 	req.Decode(&body)
 	return string(req.Joining) == formats.SwitchRequest && len(req.Leaving)+len(req.NewMembers) == 0
 }
 
-// switchFormat returns the transaction to propose in place of a reconfig that asks for format 3. It does not check that
+// formatUpgradeTxn returns the transaction to propose in place of a reconfig that asks for format 3. It does not check that
 // the client's session exists, because a follower may have applied the session's creation before this leader has.
-func (r *Replica) switchFormat(txn *tree.Transaction) []byte {
+func (r *Replica) formatUpgradeTxn(txn *tree.Transaction) []byte {
 	if txn.Settings&tree.SettingOperator == 0 {
 		return refuseReconfig(txn, wire.ErrNoAuth)
 	}
-	if len(r.FormatObstacles()) > 0 {
+	if len(r.FormatUpgradeBlockers()) > 0 {
 		return refuseReconfig(txn, wire.ErrNewConfigNoQuorum)
 	}
 	txn.Op = tree.OpSetFormat
@@ -35,9 +35,9 @@ func (r *Replica) switchFormat(txn *tree.Transaction) []byte {
 	return tree.AppendTransaction(nil, txn)
 }
 
-// FormatObstacles names the servers that keep this leader from turning format 3 on. Only a connected server counts as
+// FormatUpgradeBlockers names the servers that keep this leader from turning format 3 on. Only a connected server counts as
 // able to read it, because a disconnected server may come back running an earlier release.
-func (r *Replica) FormatObstacles() (obstacles []string) {
+func (r *Replica) FormatUpgradeBlockers() (obstacles []string) {
 	if r.state.Tree.Format3() {
 		return nil
 	}
@@ -51,7 +51,7 @@ func (r *Replica) FormatObstacles() (obstacles []string) {
 		connected[f.Server] = true
 		switch {
 		case f.Format >= formats.Newest:
-		case f.Server >= HelperNumbers:
+		case f.Server >= FirstTransientID:
 			obstacles = append(obstacles, fmt.Sprintf("a backup or another command (number %d) runs an earlier version", f.Server))
 		default:
 			obstacles = append(obstacles, fmt.Sprintf("server %d runs an earlier version", f.Server))

@@ -33,21 +33,21 @@ func TestLeaderChecksTheSwitch(t *testing.T) {
 	require.Equal(t, tree.OpReconfig, proposed(tree.SettingOperator))
 	leader.diskFull = false
 
-	for i, id := range []zxid.ServerID{9, HelperNumbers} {
+	for i, id := range []zxid.ServerID{9, FirstTransientID} {
 		link := zab.LinkID(100 + i)
 		leader.core.LinkUp(link, id, zab.Incarnation{byte(link)})
-		leader.Message(link, &zab.Message{Kind: zab.FollowerInfo, Blank: true})
+		leader.HandleMessage(link, &zab.Message{Kind: zab.FollowerInfo, Blank: true})
 	}
 	for i, link := range cluster.links {
 		if link[0] == 0 {
-			leader.Message(zab.LinkID(i+1), &zab.Message{Kind: zab.Goodbye})
+			leader.HandleMessage(zab.LinkID(i+1), &zab.Message{Kind: zab.Goodbye})
 		}
 	}
 	require.Equal(t, []string{
 		"server 9 runs an earlier version",
 		"a backup or another command (number 2000000000) runs an earlier version",
 		"server 1 is not connected to the leader",
-	}, leader.FormatObstacles())
+	}, leader.FormatUpgradeBlockers())
 	require.Equal(t, tree.OpReconfig, proposed(tree.SettingOperator))
 }
 
@@ -77,7 +77,7 @@ func TestFullTreeAdmitsACreateThatWillBeSkipped(t *testing.T) {
 	for path, want := range map[string]verdict{"/": admit, "/missing": refuseGrowth} {
 		create := wire.CreateRequest{Path: []byte(path), Data: make([]byte, 500_000)}
 		txn := tree.AppendTransaction(nil, &tree.Transaction{Op: op, Format3: true, Session: 1, Body: create.Append(nil)})
-		_, got := leader.judgeGrowth(txn, tree.GrowthMax(txn))
+		_, got := leader.checkTreeLimit(txn, tree.GrowthMax(txn))
 		require.Equal(t, want, got, path)
 	}
 }

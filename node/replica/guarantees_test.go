@@ -19,8 +19,8 @@ func TestServerWithFullDiskRefusesLeadership(t *testing.T) {
 		for id := zxid.ServerID(2); id <= 3; id++ {
 			r.Election().Step(&election.Message{Kind: election.Heartbeat, From: id, Eligible: hasSpace, Heard: []zxid.ServerID{1}})
 		}
-		r.SetRoom(false)
-		if r.takeOver(1); (r.Core().Role() == zab.Leading) == hasSpace {
+		r.SetHasFreeSpace(false)
+		if r.followSuccessor(1); (r.Core().Role() == zab.Leading) == hasSpace {
 			t.Errorf("others have space: %v; role %d", hasSpace, r.Core().Role())
 		}
 	}
@@ -32,12 +32,12 @@ func TestLeaderWithFullDiskStepsDown(t *testing.T) {
 		r := newThreeReplicas(t)
 		leader := r.replicas[r.server(zab.Leading)]
 		for _, s := range r.replicas {
-			s.SetRoom(s == leader || spaceElsewhere)
+			s.SetHasFreeSpace(s == leader || spaceElsewhere)
 		}
 		for range 10 { // until the leader has heard of it
 			r.tick()
 		}
-		leader.SetRoom(false)
+		leader.SetHasFreeSpace(false)
 		for range 100 {
 			r.tick()
 		}
@@ -53,7 +53,7 @@ func TestReadsWaitForTheirIndex(t *testing.T) {
 	leader := newLoneLeader(t, zab.DefaultCounterLimit)
 	at := leader.State().Zxid
 	leader.lastReadRound = 7
-	leader.merge(&zab.Ready{Grants: []zab.Grant{{Round: 5, Zxid: at}, {Round: 6, Zxid: at + 1}, {Round: 6, Zxid: at + 1}, {Round: 8, Zxid: at}}})
+	leader.mergeReady(&zab.Ready{Grants: []zab.Grant{{Round: 5, Zxid: at}, {Round: 6, Zxid: at + 1}, {Round: 6, Zxid: at + 1}, {Round: 8, Zxid: at}}})
 	if got := leader.Ready().ReadIndex; got != 5 || len(leader.grants) != 1 {
 		t.Errorf("rounds up to %d may be answered, want 5; %d grants wait, want 1", got, len(leader.grants))
 	}

@@ -2,10 +2,10 @@ package replica
 
 import "github.com/zabkeeper/zabkeeper/internal/clock"
 
-// RestsUntil returns the time at which this server needs its next Tick, unless it gets other input first. While any
+// NextDeadline returns the time at which this server needs its next Tick, unless it gets other input first. While any
 // work is in progress, it returns a time that has already come, so that the caller keeps ticking (rule rest-until-due).
 // Call it after Ready.
-func (r *Replica) RestsUntil() clock.Millis {
+func (r *Replica) NextDeadline() clock.Millis {
 	if r.state.Zxid != r.appliedAtTick {
 		return r.now // a tick acts on what was applied, and more writes are likely to follow
 	}

@@ -17,7 +17,7 @@ func TestIdlingDelaysNoExpiry(t *testing.T) {
 
 	ticks := 0
 	for ; leader.expiry.sessions[session] != nil && ticks < 2000; ticks++ {
-		leader.now = max(leader.RestsUntil(), leader.now+1)
+		leader.now = max(leader.NextDeadline(), leader.now+1)
 		leader.Tick(leader.now, int64(leader.now))
 		leader.ready()
 	}
@@ -29,11 +29,11 @@ func TestIdlingDelaysNoExpiry(t *testing.T) {
 func TestLeaderDoesNotIdleWhileItReaps(t *testing.T) {
 	s := newLoneLeader(t, zab.DefaultCounterLimit)
 	s.tick()
-	if s.RestsUntil() <= s.now {
+	if s.NextDeadline() <= s.now {
 		t.Fatal("an idle leader does not rest")
 	}
 	s.reaper.idle = []string{"/container"}
-	if until := s.RestsUntil(); until > s.now {
+	if until := s.NextDeadline(); until > s.now {
 		t.Errorf("it idles for %d ms", until-s.now)
 	}
 }

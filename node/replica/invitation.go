@@ -34,9 +34,9 @@ func (t Token) key() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(seed[:])
 }
 
-// Invitation returns the path of the znode that makes the token valid. For a server that joins permanently, that znode
+// InvitationPath returns the path of the znode that makes the token valid. For a server that joins permanently, that znode
 // has a TTL. For a temporary follower it is ephemeral, so the permission ends with the session of the inviting program.
-func (t Token) Invitation() string {
+func (t Token) InvitationPath() string {
 	return roster.InvitationPath(t.key().Public().(ed25519.PublicKey))
 }
 
@@ -55,12 +55,12 @@ func (t Token) sign(challenge []byte) []byte {
 // being a member) may be absent before it loses its permission. That gives its machine time to restart.
 const guestMissedScansMax = 5
 
-// departedGuests counts one more missed scan for each absent guest. It returns the znodes that hold the permissions of
+// expiredGuestPaths counts one more missed scan for each absent guest. It returns the znodes that hold the permissions of
 // the guests that have reached guestMissedScansMax.
-func (r *Replica) departedGuests() (paths []string) {
+func (r *Replica) expiredGuestPaths() (paths []string) {
 	missed := make(map[string]int)
 	for path, data := range r.state.Tree.WithPrefix(roster.GuestPrefix) {
-		if slices.Contains(r.guests, roster.GuestNumber(data)) {
+		if slices.Contains(r.guests, roster.ParseGuestID(data)) {
 			continue
 		}
 		path = strings.Clone(path)
@@ -73,11 +73,11 @@ func (r *Replica) departedGuests() (paths []string) {
 	return paths
 }
 
-// endPermissionsOfMembers deletes the permissions of the guests that have become members. They need none now, and must not
+// deleteGuestPermissionsOfMembers deletes the permissions of the guests that have become members. They need none now, and must not
 // find one after their removal (rule removed-server-gets-nothing).
-func (r *Replica) endPermissionsOfMembers() {
+func (r *Replica) deleteGuestPermissionsOfMembers() {
 	for path, data := range r.state.Tree.WithPrefix(roster.GuestPrefix) {
-		if r.core.Configuration().Member(roster.GuestNumber(data)) != nil {
+		if r.core.Configuration().Member(roster.ParseGuestID(data)) != nil {
 			r.propose(reapTransaction(path))
 		}
 	}

@@ -29,7 +29,7 @@ func (a *testState) apply(txn []byte, timeMs int64) wire.ErrorCode {
 }
 
 func (a *testState) invite(token Token, by tree.Identity, timeMs, ttlMs int64) wire.ErrorCode {
-	req := wire.CreateRequest{Path: []byte(token.Invitation()), ACL: wire.NewACLs(ServersOnly()),
+	req := wire.CreateRequest{Path: []byte(token.InvitationPath()), ACL: wire.NewACLs(SuperUserOnlyACL()),
 		Flags: wire.FlagTTL, TTLMs: ttlMs}
 	txn := tree.Transaction{Op: tree.OpCreateTTL, Identities: tree.NewIdentities([]tree.Identity{by}),
 		Body: req.AppendTTL(nil)}
@@ -63,7 +63,7 @@ func TestTokenAdmitsOneServer(t *testing.T) {
 	// Both servers connect before the cluster has stored either.
 	for _, inc := range []zab.Incarnation{first, second} {
 		at := wire.EnsembleServer{Number: 4, Host: "h", QuorumPort: 1, ElectionPort: 2}
-		s.apply(roster.Redeem(&roster.Hello{Server: 4, At: at, Incarnation: inc, Proof: token.Proof(inc)}), 1200)
+		s.apply(roster.RedeemInvitationTxn(&roster.Hello{Server: 4, At: at, Incarnation: inc, Proof: token.Proof(inc)}), 1200)
 	}
 	wantPermission(first, nil, 1<<40, roster.LetIn)
 	wantPermission(second, token.Proof(second), 1200, roster.Uninvited)
@@ -75,7 +75,7 @@ func TestEphemeralInvitationLastsForItsSession(t *testing.T) {
 	token, inc := Token{1}, zab.Incarnation{1}
 	s.apply(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Body: tree.AppendSessionBody(nil, 5, [16]byte{}, 0)}), 1000)
 	session := uint64(s.Zxid)
-	create := wire.CreateRequest{Path: []byte(token.Invitation()), ACL: wire.NewACLs(ServersOnly()), Flags: wire.FlagEphemeral}
+	create := wire.CreateRequest{Path: []byte(token.InvitationPath()), ACL: wire.NewACLs(SuperUserOnlyACL()), Flags: wire.FlagEphemeral}
 	by := tree.NewIdentities([]tree.Identity{tree.Super})
 	if code := s.apply(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Session: session, Identities: by, Body: create.Append(nil)}), 1000); code != wire.OK {
 		t.Fatal(code)
@@ -98,10 +98,10 @@ func TestEphemeralInvitationLastsForItsSession(t *testing.T) {
 // a guest that is connected keeps its permission.
 func TestGuestsThatLeftLoseTheirPermission(t *testing.T) {
 	leader := newLoneLeader(t, zab.DefaultCounterLimit)
-	leader.opt.Reaping = Reaping{Interval: 100, PerMinute: 600_000}
+	leader.opt.Reaping = ReaperOptions{Interval: 100, PerMinute: 600_000}
 	connected, departed := zab.Incarnation{1}, zab.Incarnation{2}
 	for inc, row := range map[zab.Incarnation]string{connected: "server.4=d:1:2", departed: "server.5=e:1:2"} {
-		body := (&wire.CreateRequest{Path: []byte(roster.GuestPath(inc)), Data: []byte(row), ACL: wire.NewACLs(ServersOnly())}).Append(nil)
+		body := (&wire.CreateRequest{Path: []byte(roster.GuestPath(inc)), Data: []byte(row), ACL: wire.NewACLs(SuperUserOnlyACL())}).Append(nil)
 		leader.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: body}))
 	}
 	leader.SetGuests([]zxid.ServerID{4})

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file handles deliberate changes of the leader: a called election, a leadership transfer (HandOver in the
+// This file handles deliberate changes of the leader: a called election, a leadership transfer (TransferLeadership in the
 // exported names), a full or stuck disk, and a server that is stopping. Transfers by priority are in priority.go.
 
 const (
@@ -74,9 +74,9 @@ func (r *Replica) allVotersHave(z zxid.Zxid) bool {
 	return r.core.Durable() >= z
 }
 
-// HandOver asks the leader to transfer its leadership to the given server. 0 means the most up-to-date follower. It
+// TransferLeadership asks the leader to transfer its leadership to the given server. 0 means the most up-to-date follower. It
 // returns false if this server has no leader, or if it is the leader and the chosen follower cannot take over.
-func (r *Replica) HandOver(to zxid.ServerID) bool {
+func (r *Replica) TransferLeadership(to zxid.ServerID) bool {
 	if r.core.Linked() {
 		r.core.SendToLeader(zab.Message{Kind: HandOverCall, Seq: uint64(to)})
 		return true
@@ -84,9 +84,9 @@ func (r *Replica) HandOver(to zxid.ServerID) bool {
 	return r.core.HandOver(to, transferReason)
 }
 
-// takeOver acts on a leadership transfer: without an election, this server follows the successor that the leader has
+// followSuccessor acts on a leadership transfer: without an election, this server follows the successor that the leader has
 // named, or tries to lead if it is the successor. Zab's discovery phase still decides whether the successor can lead.
-func (r *Replica) takeOver(successor zxid.ServerID) {
+func (r *Replica) followSuccessor(successor zxid.ServerID) {
 	r.transferPending = true
 	if successor != r.opt.Zab.Self {
 		r.core.FollowSuccessor(successor)
@@ -100,11 +100,11 @@ func (r *Replica) takeOver(successor zxid.ServerID) {
 	}
 }
 
-// SetRoom tells the replica whether the disk has free space for another log segment. Without that space, the server
+// SetHasFreeSpace tells the replica whether the disk has free space for another log segment. Without that space, the server
 // gives up leadership and does not stand for election, unless too few other servers have space
 // (rules foresee-a-full-disk, only-the-fit-stand). It can still write to the segment that it has reserved. While the
-// disk stays full, repeat SetRoom(false) from time to time, because other servers may have gained space.
-func (r *Replica) SetRoom(hasSpace bool) {
+// disk stays full, repeat SetHasFreeSpace(false) from time to time, because other servers may have gained space.
+func (r *Replica) SetHasFreeSpace(hasSpace bool) {
 	r.diskFull = !hasSpace
 	if r.diskFull && r.core.IsLeader() && r.election.RoomElsewhere() {
 		r.stepDown("no room for the log")
@@ -127,11 +127,11 @@ func (r *Replica) stepDown(reason string) {
 	}
 }
 
-// Retire prepares this server to stop: it avoids being the leader, as long as the other servers are a quorum without it
+// AvoidLeadership prepares this server to stop: it avoids being the leader, as long as the other servers are a quorum without it
 // (rule drain-leaves-no-doubt). A leader transfers its leadership to the follower with the most records, among those
 // that are not stopping too. The caller must repeat the call, because a transfer is not always possible, and another
 // server may transfer the leadership to this one later.
-func (r *Replica) Retire() {
+func (r *Replica) AvoidLeadership() {
 	r.election.Retire()
 	if !r.core.IsLeader() || !r.election.RoomElsewhere() {
 		return

@@ -28,11 +28,11 @@ func TestSuccessorThatHasLedIsLeft(t *testing.T) {
 			r.Tick(1000, 1000)
 			r.core.Follow(2)
 			r.core.LinkUp(1, 2, zab.Incarnation{2})
-			r.Message(1, &zab.Message{Kind: zab.NewEpoch, Epoch: 1})
+			r.HandleMessage(1, &zab.Message{Kind: zab.NewEpoch, Epoch: 1})
 			for _, op := range r.Ready().Persist {
 				r.core.Persisted(op.Seq)
 			}
-			r.Message(1, &zab.Message{Kind: zab.HandOver, Epoch: 1, Seq: 3})
+			r.HandleMessage(1, &zab.Message{Kind: zab.HandOver, Epoch: 1, Seq: 3})
 			r.Ready()
 			leader, _ := r.core.Leader()
 			require.Equal(t, zxid.ServerID(3), leader)

@@ -30,16 +30,16 @@ func TestReleasedMessagesToTheLeader(t *testing.T) {
 	follower.Submit([]byte("c"))
 	requireSent(64, applied, []byte{2, 0, 0, 0, 'a', 'b', 1, 0, 0, 0, 'c'})
 
-	follower.Touch([]uint64{0x0807060504030201, 9})
+	follower.TouchSessions([]uint64{0x0807060504030201, 9})
 	requireSent(65, 0, []byte{1, 2, 3, 4, 5, 6, 7, 8, 9, 0, 0, 0, 0, 0, 0, 0})
 
 	follower.CallElection()
 	requireSent(66, 0, nil)
 
-	follower.HandOver(3)
+	follower.TransferLeadership(3)
 	requireSent(67, 3, nil)
 
-	follower.Message(follower.link, &zab.Message{Kind: 68, Seq: applied})
+	follower.HandleMessage(follower.link, &zab.Message{Kind: 68, Seq: applied})
 	requireSent(69, applied, binary.LittleEndian.AppendUint64(nil, follower.state.Tree.Digest()))
 }
 
@@ -49,6 +49,6 @@ func TestReleasedMismatch(t *testing.T) {
 	require.Equal(t, released, want.AppendServers(nil))
 
 	follower := newTestFollower(t)
-	follower.Message(follower.link, &zab.Message{Kind: 70, Seq: 7, Payload: released})
-	require.Equal(t, want, follower.Mismatch())
+	follower.HandleMessage(follower.link, &zab.Message{Kind: 70, Seq: 7, Payload: released})
+	require.Equal(t, want, follower.DigestMismatch())
 }

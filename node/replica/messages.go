@@ -30,29 +30,29 @@ func KindName(k zab.Kind) string {
 	return k.String()
 }
 
-// Message handles a message from leader_port.
-func (r *Replica) Message(id zab.LinkID, m *zab.Message) {
+// HandleMessage handles a message from leader_port.
+func (r *Replica) HandleMessage(id zab.LinkID, m *zab.Message) {
 	switch m.Kind {
 	case TransactionRequest, SessionTouch, ElectionCall, HandOverCall:
 		if r.core.IsFollower(id) {
-			r.fromFollower(m)
+			r.handleFollowerMessage(m)
 		}
 	case digestRequest, digestReport, digestMismatch:
-		r.comparisonMessage(id, m)
+		r.handleDigestMessage(id, m)
 	default:
 		r.core.Step(id, m)
 	}
 }
 
-// fromFollower handles a message that a follower's replica has sent to this leader's.
-func (r *Replica) fromFollower(m *zab.Message) {
+// handleFollowerMessage handles a message that a follower's replica has sent to this leader's.
+func (r *Replica) handleFollowerMessage(m *zab.Message) {
 	switch m.Kind {
 	case TransactionRequest:
 		tree.EachFramed(m.Payload, func(txn []byte) {
 			r.propose(r.refuseStaleAttach(txn, zxid.Zxid(m.Seq)))
 		})
 	case SessionTouch:
-		r.touch(m.Payload)
+		r.touchEncodedSessions(m.Payload)
 	case ElectionCall:
 		r.beginElectionCall()
 	case HandOverCall:
@@ -72,7 +72,7 @@ func (r *Replica) Submit(txn []byte) {
 	// Send the waiting transactions first if this one is long, or would make their message too large. A long
 	// transaction needs a new buffer, and any transactions that still waited would have to be copied into it.
 	if len(txn) > forwardChunkBytes || len(r.forward)+len(txn) > forwardBytesMax {
-		r.sendForward()
+		r.forwardToLeader()
 	}
 	if need := len(r.forward) + tree.FramedBytes(txn); need > cap(r.forward) {
 		chunk := make([]byte, 0, max(need, 2*len(r.forward), forwardChunkBytes))
@@ -88,8 +88,8 @@ const forwardChunkBytes = 64 << 10
 // forwardBytesMax limits a message of forwarded transactions; a single larger transaction is still sent.
 const forwardBytesMax = 1 << 20
 
-// sendForward sends the transactions that wait for the leader.
-func (r *Replica) sendForward() {
+// forwardToLeader sends the transactions that wait for the leader.
+func (r *Replica) forwardToLeader() {
 	if len(r.forward) == 0 {
 		return
 	}

@@ -11,16 +11,16 @@ import (
 // This file has the leader's duties during a migration: while the tree is a copy of another cluster's tree, or while
 // this cluster is putting another cluster in charge of its data.
 
-// stayAboveOriginalEpoch keeps this cluster's epoch above that of the cluster that it copies (rule outrank-the-original).
-func (r *Replica) stayAboveOriginalEpoch() {
+// keepEpochAboveMirrorSource keeps this cluster's epoch above that of the cluster that it copies (rule outrank-the-original).
+func (r *Replica) keepEpochAboveMirrorSource() {
 	if original, _ := r.state.Tree.Mirror().Original(); original != 0 {
 		r.core.RenewAbove(original.Epoch())
 	}
 }
 
-// takeback tracks a migration step that has begun and can still be undone: putting another cluster in charge, or
+// migrationRollback tracks a migration step that has begun and can still be undone: putting another cluster in charge, or
 // replacing the tree.
-type takeback struct {
+type migrationRollback struct {
 	steps [][]byte     // the bodies of the transactions that would undo it; empty if there is nothing to undo
 	since clock.Millis // when the steps last changed, or were last proposed
 }
@@ -30,12 +30,12 @@ type takeback struct {
 // begins to clear the tree at once.
 const takebackAfter clock.Millis = 15_000
 
-// takeBack puts this cluster in charge again after an interrupted command. It does so only if the command had merely
+// rollBackInterruptedMigration puts this cluster in charge again after an interrupted command. It does so only if the command had merely
 // begun to put another cluster in charge, or to replace the tree.
-func (r *Replica) takeBack() {
+func (r *Replica) rollBackInterruptedMigration() {
 	steps := r.state.Tree.Mirror().TakeBack()
 	if !slices.EqualFunc(steps, r.takeback.steps, bytes.Equal) {
-		r.takeback = takeback{steps: steps, since: r.now}
+		r.takeback = migrationRollback{steps: steps, since: r.now}
 		return
 	}
 	if len(steps) == 0 || r.now-r.takeback.since < takebackAfter {
@@ -49,6 +49,6 @@ func (r *Replica) takeBack() {
 	}
 	r.takeback.since = r.now
 	for _, step := range steps {
-		r.propose(asSuperUser(tree.OpMirror, step))
+		r.propose(superUserTxn(tree.OpMirror, step))
 	}
 }

@@ -8,22 +8,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// ordering holds the transactions that a leader has not ordered yet.
+// proposalQueue holds the transactions that a leader has not ordered yet.
 //
 // While a batch is being committed, new transactions wait, and then form the next batch
 // (design note "Waiting writes form the next batch"). If almost nothing is in flight, transactions
 // do not wait. If the followers are so far away that a tick passes before they answer, the leader
 // waits only until a batch is on its own disk, so several batches can be in flight.
-type ordering struct {
+type proposalQueue struct {
 	waiting          []byte    // framed transactions in order of arrival
 	taken            int64     // how many bytes have left that queue
 	newest           zxid.Zxid // the last record of the newest batch
 	inFlight         zxid.Zxid // the same zxid while transactions must wait for that batch; otherwise 0
-	identified       zxid.Zxid // the record with the id of the latest epoch that has one; see identifyEpoch
-	screening        screening
+	identified       zxid.Zxid // the record with the id of the latest epoch that has one; see proposeEpochID
+	screening        pendingGrowth
 	newestAtLastTick zxid.Zxid // the last record of the newest batch, as of the last tick
 	followersAreFar  bool      // a batch has been in flight for a whole tick without being committed
-	// expectsGuestsUntil is how long the servers that a reconfig has asked for count as catching up; see expectGuests.
+	// expectsGuestsUntil is how long the servers that a reconfig has asked for count as catching up; see allowJoiningMembers.
 	expectsGuestsUntil clock.Millis
 }
 
@@ -31,7 +31,7 @@ type ordering struct {
 const waitingBytesMax = 1 << 20
 
 // tick stops waiting for a batch that is on this server's disk but not committed yet.
-func (o *ordering) tick(c *zab.Core) {
+func (o *proposalQueue) tick(c *zab.Core) {
 	if o.inFlight <= c.Durable() {
 		o.inFlight = 0
 	}
@@ -43,8 +43,8 @@ func (o *ordering) tick(c *zab.Core) {
 // clients with one request each would always wait for each other.
 const unbatchedInFlight = 1
 
-// mayOrder reports whether new transactions may be ordered now. They must never overtake waiting ones.
-func (o *ordering) mayOrder(c *zab.Core) bool {
+// mayPropose reports whether new transactions may be ordered now. They must never overtake waiting ones.
+func (o *proposalQueue) mayPropose(c *zab.Core) bool {
 	if !c.CanPropose() || c.Congested() {
 		return false
 	}
@@ -67,9 +67,9 @@ func (r *Replica) propose(txn []byte) {
 	if len(txn) < tree.TransactionBytesMin {
 		return
 	}
-	r.noteAttach(txn)
+	r.trackSessionAttach(txn)
 	order := &r.order
-	if len(order.waiting) == 0 && order.mayOrder(r.core) {
+	if len(order.waiting) == 0 && order.mayPropose(r.core) {
 		done := r.proposeNow(txn)
 		if done {
 			return
@@ -82,19 +82,19 @@ func (r *Replica) propose(txn []byte) {
 	}
 }
 
-// asSuperUser returns a transaction of the leader itself, to which no ACL applies.
-func asSuperUser(op tree.Op, body []byte) []byte {
+// superUserTxn returns a transaction of the leader itself, to which no ACL applies.
+func superUserTxn(op tree.Op, body []byte) []byte {
 	super := tree.NewIdentities([]tree.Identity{tree.Super})
 	return tree.AppendTransaction(nil, &tree.Transaction{Op: op, Identities: super, Body: body})
 }
 
 // proposeNow proposes a transaction, or returns false if it must wait.
 func (r *Replica) proposeNow(txn []byte) (done bool) {
-	if !r.identifyEpoch() {
+	if !r.proposeEpochID() {
 		return false
 	}
 	if tree.TransactionOp(txn) == tree.OpReconfig {
-		if r.mayLackSession(txn) {
+		if r.reconfigMustWaitForApply(txn) {
 			return false
 		}
 		txn = r.reconfigure(txn)
@@ -102,7 +102,7 @@ func (r *Replica) proposeNow(txn []byte) (done bool) {
 			return true
 		}
 	}
-	txn, wait := r.screen(txn)
+	txn, wait := r.checkBeforePropose(txn)
 	if !wait {
 		r.stampAndPropose(txn)
 	}
@@ -119,10 +119,10 @@ func (r *Replica) stampAndPropose(txn []byte) {
 	})
 }
 
-// orderWaiting orders the waiting transactions if they need not wait any longer.
-func (r *Replica) orderWaiting() {
+// proposeWaiting orders the waiting transactions if they need not wait any longer.
+func (r *Replica) proposeWaiting() {
 	order := &r.order
-	if len(order.waiting) == 0 || !order.mayOrder(r.core) {
+	if len(order.waiting) == 0 || !order.mayPropose(r.core) {
 		return
 	}
 	rest := order.waiting
@@ -142,8 +142,8 @@ func (r *Replica) orderWaiting() {
 	}
 }
 
-// noteBatch treats everything ordered since the last call as one batch.
-func (r *Replica) noteBatch() {
+// endBatch treats everything ordered since the last call as one batch.
+func (r *Replica) endBatch() {
 	last := r.core.Last()
 	if r.core.IsLeader() && last > r.order.newest {
 		r.order.newest = last

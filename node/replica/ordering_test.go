@@ -122,7 +122,7 @@ func createTransaction(origin zxid.ServerID, path string) []byte {
 func paths(records []record.Record) string {
 	var list []string
 	for _, r := range records {
-		if r.Kind == record.Transaction && lineage.IDIn(r) == 0 {
+		if r.Kind == record.Transaction && lineage.EpochIDOf(r) == 0 {
 			list = append(list, pathOf(r.Body()))
 		}
 	}
@@ -154,9 +154,9 @@ func (s *loneLeader) Reply(request uint64, _ zxid.Zxid, txn *tree.Transaction, r
 	s.applied = append(s.applied, createdPath(txn))
 }
 
-func (s *loneLeader) Spent() int { return s.answerCost }
+func (s *loneLeader) TakeReplyCost() int { return s.answerCost }
 
-func (s *loneLeader) Written(*tree.Transaction, *tree.Result) {}
+func (s *loneLeader) OnWriteApplied(*tree.Transaction, *tree.Result) {}
 
 func (s *loneLeader) SessionClosed(*tree.Result) {}
 

@@ -30,7 +30,7 @@ type outbox struct {
 	// barrier is the request number of the barrier that was sent since the last interruption; 0 for none.
 	barrier uint64
 	// checkArrivals is set after a transaction of some connection was dropped. Later transactions of that connection
-	// may still be on their way to the outbox, and must not be sent. So the next SubmitAwaited filters its input.
+	// may still be on their way to the outbox, and must not be sent. So the next SubmitWithRetry filters its input.
 	checkArrivals bool
 	// paused is set after this server's process was paused. During the pause, a client may have moved its session to
 	// another server.
@@ -48,30 +48,30 @@ const outboxKeptBytesMax = 4 << 20
 
 // Waiters are the clients whose transactions a Replica keeps until they are applied.
 type Waiters interface {
-	// Awaited reports whether a client still waits for txn. The replica asks only about transactions that it has not
+	// IsAwaited reports whether a client still waits for txn. The replica asks only about transactions that it has not
 	// sent yet, or that are known to be lost, so no leader can have them. It drops txn if the result is false. Awaited
 	// must then also return false for all later transactions of that connection.
-	Awaited(txn *tree.Transaction) bool
-	// Abandon closes the connection of a transaction whose fate cannot be known.
-	Abandon(txn *tree.Transaction)
+	IsAwaited(txn *tree.Transaction) bool
+	// AbandonWrite closes the connection of a transaction whose fate cannot be known.
+	AbandonWrite(txn *tree.Transaction)
 }
 
-// SetWaiters must be called before SubmitAwaited.
+// SetWaiters must be called before SubmitWithRetry.
 func (r *Replica) SetWaiters(w Waiters) { r.waiters = w }
 
-// SubmitAwaited is Submit for the framed transactions of connections. Each is applied once and in order, whatever happens to the
+// SubmitWithRetry is Submit for the framed transactions of connections. Each is applied once and in order, whatever happens to the
 // leader, unless its connection closes. The caller passes all transactions that have arrived since its last call, even if there
 // are none.
-func (r *Replica) SubmitAwaited(framed []byte) {
+func (r *Replica) SubmitWithRetry(framed []byte) {
 	outbox := &r.outbox
-	r.noteInterruption()
+	r.pauseOutbox()
 	if outbox.paused {
 		outbox.paused = false
 		framed = r.dropAbandonedAttaches(framed)
 	}
 	if outbox.checkArrivals {
 		outbox.checkArrivals = false
-		framed = r.keepAwaited(framed)
+		framed = r.dropUnawaited(framed)
 	}
 	outbox.add(framed)
 	if !outbox.interrupted {
@@ -107,12 +107,12 @@ func (r *Replica) sendUnsent() {
 	outbox.sent = len(outbox.framed)
 }
 
-// keepAwaited removes in place the transactions that no client awaits.
-func (r *Replica) keepAwaited(framed []byte) []byte {
+// dropUnawaited removes in place the transactions that no client awaits.
+func (r *Replica) dropUnawaited(framed []byte) []byte {
 	kept := framed[:0]
 	var txn tree.Transaction
 	tree.EachFramed(framed, func(encoded []byte) {
-		if tree.DecodeTransaction(encoded, &txn) == nil && r.waiters.Awaited(&txn) {
+		if tree.DecodeTransaction(encoded, &txn) == nil && r.waiters.IsAwaited(&txn) {
 			kept = tree.Frame(kept, encoded)
 		} else {
 			r.outbox.checkArrivals = true
@@ -129,30 +129,30 @@ func (r *Replica) dropAbandonedAttaches(framed []byte) []byte {
 	var txn tree.Transaction
 	tree.EachFramed(framed, func(encoded []byte) {
 		attaches := tree.DecodeTransaction(encoded, &txn) == nil && txn.Op == tree.OpAttachSession
-		if !attaches || r.waiters.Awaited(&txn) {
+		if !attaches || r.waiters.IsAwaited(&txn) {
 			kept = tree.Frame(kept, encoded)
 		}
 	})
 	return kept
 }
 
-// noteInterruption stops sending while this server does not serve. A barrier that is under way may be lost.
-func (r *Replica) noteInterruption() {
+// pauseOutbox stops sending while this server does not serve. A barrier that is under way may be lost.
+func (r *Replica) pauseOutbox() {
 	if !r.core.Serving() {
 		r.outbox.interrupted = true
 		r.outbox.barrier = 0
 	}
 }
 
-// resume takes the next step after an interruption: it sends the barrier, or the transactions that have waited for it.
-func (r *Replica) resume() {
+// resumeOutbox takes the next step after an interruption: it sends the barrier, or the transactions that have waited for it.
+func (r *Replica) resumeOutbox() {
 	outbox := &r.outbox
 	if !outbox.interrupted || !r.core.Serving() {
 		return
 	}
 	switch {
 	case outbox.head == outbox.sent:
-		awaited := r.keepAwaited(outbox.framed[outbox.sent:])
+		awaited := r.dropUnawaited(outbox.framed[outbox.sent:])
 		outbox.framed = outbox.framed[:outbox.sent+len(awaited)]
 		outbox.interrupted = false
 		outbox.barrier = 0
@@ -181,7 +181,7 @@ func (r *Replica) noteApplied(txn *tree.Transaction) {
 	for i := outbox.next; i < len(outbox.sentIndex); i++ {
 		t := outbox.sentIndex[i]
 		if t.request == txn.Request {
-			r.abandon(start)
+			r.abandonUnapplied(start)
 			outbox.head = start + t.bytes
 			outbox.next = i + 1
 			break
@@ -215,9 +215,9 @@ func (r *Replica) onBarrierApplied() {
 	outbox.next = 0
 }
 
-// abandon drops the unapplied transactions that lie before the given offset in outbox.framed, and closes their
+// abandonUnapplied drops the unapplied transactions that lie before the given offset in outbox.framed, and closes their
 // connections.
-func (r *Replica) abandon(end int) {
+func (r *Replica) abandonUnapplied(end int) {
 	outbox := &r.outbox
 	if outbox.head == end {
 		return
@@ -225,7 +225,7 @@ func (r *Replica) abandon(end int) {
 	var txn tree.Transaction
 	tree.EachFramed(outbox.framed[outbox.head:end], func(encoded []byte) {
 		if tree.DecodeTransaction(encoded, &txn) == nil {
-			r.waiters.Abandon(&txn)
+			r.waiters.AbandonWrite(&txn)
 		}
 	})
 	outbox.head = end

@@ -31,11 +31,11 @@ func newTestFollower(t *testing.T) *testFollower {
 	return follower
 }
 
-func (o *testFollower) Awaited(txn *tree.Transaction) bool {
+func (o *testFollower) IsAwaited(txn *tree.Transaction) bool {
 	return !slices.Contains(o.closed, txn.Request/10)
 }
 
-func (o *testFollower) Abandon(txn *tree.Transaction) {
+func (o *testFollower) AbandonWrite(txn *tree.Transaction) {
 	o.closed, o.abandoned = append(o.closed, txn.Request/10), append(o.abandoned, txn.Request)
 }
 
@@ -45,7 +45,7 @@ func (o *testFollower) step(requests ...uint64) {
 	for _, n := range requests {
 		framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpDelete, Origin: 1, Request: n})
 	}
-	o.SubmitAwaited(framed)
+	o.SubmitWithRetry(framed)
 	for more := true; more; {
 		rd := o.Ready()
 		for i := range rd.Send {
@@ -69,12 +69,12 @@ func (o *testFollower) reconnect() {
 	o.step()
 	o.link++
 	o.core.LinkUp(o.link, 2, zab.Incarnation{2})
-	o.Message(o.link, &zab.Message{Kind: zab.NewEpoch, Epoch: 1})
+	o.HandleMessage(o.link, &zab.Message{Kind: zab.NewEpoch, Epoch: 1})
 	if o.step(); o.last.Zxid == 0 {
 		o.propose(zxid.New(1, 0), record.Epoch, nil)
 	}
-	o.Message(o.link, &zab.Message{Kind: zab.Proposal, Epoch: 1, Prev: o.last.Zxid})
-	o.Message(o.link, &zab.Message{Kind: zab.UpToDate, Epoch: 1, Zxid: o.last.Zxid})
+	o.HandleMessage(o.link, &zab.Message{Kind: zab.Proposal, Epoch: 1, Prev: o.last.Zxid})
+	o.HandleMessage(o.link, &zab.Message{Kind: zab.UpToDate, Epoch: 1, Zxid: o.last.Zxid})
 	if o.step(); !o.core.Serving() {
 		o.t.Fatal("the follower does not serve")
 	}
@@ -83,7 +83,7 @@ func (o *testFollower) reconnect() {
 func (o *testFollower) propose(z zxid.Zxid, kind record.Kind, body []byte) {
 	prev := o.last.Zxid
 	o.last = record.View(record.Append(nil, o.last.Chain, z, kind, body))
-	o.Message(o.link, &zab.Message{Kind: zab.Proposal, Epoch: 1, Prev: prev, Commit: z, Runs: [][]byte{o.last.Raw}})
+	o.HandleMessage(o.link, &zab.Message{Kind: zab.Proposal, Epoch: 1, Prev: prev, Commit: z, Runs: [][]byte{o.last.Raw}})
 }
 
 func (o *testFollower) commit(txns ...[]byte) {
@@ -197,7 +197,7 @@ func TestPauseDropsOnlyAbandonedAttaches(t *testing.T) {
 	framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpCloseSession, Origin: 1, Request: 22})
 	framed = tree.AppendFramed(framed, &tree.Transaction{Op: tree.OpAttachSession, Origin: 1, Request: 31})
 	follower.Tick(follower.Replica.now+clock.PauseMax+1, 1000)
-	follower.SubmitAwaited(framed)
+	follower.SubmitWithRetry(framed)
 	follower.step()
 	follower.expect(21, 22, 31)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// preferred is what this server knows about another server that has a higher priority.
-type preferred struct {
+// preferredLeader is what this server knows about another server that has a higher priority.
+type preferredLeader struct {
 	priority      uint8
 	eligibleSince clock.Millis // since when it has been able to take over from this server
 	eligibleAt    clock.Millis // when its last heartbeat showed that it is eligible; 0 if it is not
@@ -20,7 +20,7 @@ type preferred struct {
 }
 
 // isEligible reports whether the server's recent heartbeats say that it could take over.
-func (p *preferred) isEligible(now clock.Millis) bool {
+func (p *preferredLeader) isEligible(now clock.Millis) bool {
 	return p.eligibleAt != 0 && now-p.eligibleAt <= eligibleGapMax
 }
 
@@ -46,7 +46,7 @@ func (r *Replica) maybeTransferByPriority(m *election.Message) {
 	}
 	candidate := r.preferred[m.From]
 	if candidate == nil {
-		candidate = &preferred{}
+		candidate = &preferredLeader{}
 		r.preferred[m.From] = candidate
 	}
 	if !m.Eligible || !m.Connected || !r.core.Prompt(m.From) {
@@ -72,14 +72,14 @@ func (r *Replica) maybeTransferByPriority(m *election.Message) {
 	r.core.HandOver(m.From, fmt.Sprintf("server %d has a higher priority", m.From))
 }
 
-// forgetPreferred drops the entries of servers that have left the cluster, and so no longer get this server's
+// prunePreferredLeaders drops the entries of servers that have left the cluster, and so no longer get this server's
 // heartbeats.
-func (r *Replica) forgetPreferred() {
-	maps.DeleteFunc(r.preferred, func(id zxid.ServerID, _ *preferred) bool { return !slices.Contains(r.local.Peers, id) })
+func (r *Replica) prunePreferredLeaders() {
+	maps.DeleteFunc(r.preferred, func(id zxid.ServerID, _ *preferredLeader) bool { return !slices.Contains(r.local.Peers, id) })
 }
 
-// offeredTo notes that a leader has transferred its leadership to id.
-func (r *Replica) offeredTo(id zxid.ServerID) {
+// noteLeadershipOffered notes that a leader has transferred its leadership to id.
+func (r *Replica) noteLeadershipOffered(id zxid.ServerID) {
 	if candidate := r.preferred[id]; candidate != nil {
 		candidate.offers++
 		candidate.offeredAt = r.now

@@ -10,34 +10,34 @@ import (
 
 // Ready returns the outputs since the last call.
 func (r *Replica) Ready() Ready {
-	r.resume()
-	r.sendForward()
-	r.orderWaiting()
-	r.exchange()
-	r.noteInterruption()
-	r.noteBatch()
+	r.resumeOutbox()
+	r.forwardToLeader()
+	r.proposeWaiting()
+	r.exchangeWithElection()
+	r.pauseOutbox()
+	r.endBatch()
 	out := r.out
 	r.out = Ready{}
-	out.ReadIndex = r.readsReached()
+	out.ReadIndex = r.appliedReadRound()
 	out.Apply = len(r.backlog.records) > 0
 	return out
 }
 
-// exchange passes updates between broadcast and election until neither has any.
-func (r *Replica) exchange() {
+// exchangeWithElection passes updates between broadcast and election until neither has any.
+func (r *Replica) exchangeWithElection() {
 	for {
 		fromBroadcast := r.core.Ready()
-		r.merge(&fromBroadcast)
+		r.mergeReady(&fromBroadcast)
 		r.handleEvents(fromBroadcast.Events)
-		r.refreshLocal()
+		r.updateElectionState()
 		r.election.SetLocal(r.local)
 
 		fromElection := r.election.Ready()
 		extend(&r.out.Election, fromElection.Send)
 		switch {
 		case fromElection.Suggestion != nil:
-			r.takeAdvice(fromElection.Suggestion)
-		case r.isDistant(fromElection.Expected):
+			r.applyElectionResult(fromElection.Suggestion)
+		case r.hasHighLatency(fromElection.Expected):
 			r.core.Expect(fromElection.Expected)
 		case r.transferPending:
 			r.transferPending = false
@@ -47,8 +47,8 @@ func (r *Replica) exchange() {
 	}
 }
 
-// takeAdvice makes the broadcast lead or follow, as the election suggests.
-func (r *Replica) takeAdvice(s *election.Suggestion) {
+// applyElectionResult makes the broadcast lead or follow, as the election suggests.
+func (r *Replica) applyElectionResult(s *election.Suggestion) {
 	r.out.Advice = append(r.out.Advice, *s)
 	if s.Lead {
 		r.core.Lead()
@@ -58,8 +58,8 @@ func (r *Replica) takeAdvice(s *election.Suggestion) {
 	r.core.Follow(s.Follow)
 }
 
-// merge adds the broadcast's outputs to the replica's.
-func (r *Replica) merge(fromBroadcast *zab.Ready) {
+// mergeReady adds the broadcast's outputs to the replica's.
+func (r *Replica) mergeReady(fromBroadcast *zab.Ready) {
 	out := &r.out.Ready
 	extend(&out.Persist, fromBroadcast.Persist)
 	extend(&out.Send, fromBroadcast.Send)
@@ -75,7 +75,7 @@ func (r *Replica) merge(fromBroadcast *zab.Ready) {
 		r.reportBacklog()
 	}
 	for _, g := range fromBroadcast.Grants {
-		r.noteGrant(g)
+		r.noteReadIndex(g)
 	}
 }
 
@@ -101,8 +101,8 @@ func (r *Replica) handleEvents(events []zab.Event) {
 			r.expiry = nil
 			r.forward = nil
 			r.grants = nil
-			r.order = ordering{}
-			r.comparison = comparison{}
+			r.order = proposalQueue{}
+			r.comparison = digestComparison{}
 			r.electionCall = electionCall{}
 			r.serversChanged = true
 		case zab.SyncStarted, zab.BecameFollowing, zab.BecameLeading, zab.EpochChosen, zab.HistoryAdopted,
@@ -114,8 +114,8 @@ func (r *Replica) handleEvents(events []zab.Event) {
 			r.reaper.membersChanged = true
 		case zab.LeadershipOffered:
 			r.election.LeaderLeft(e.Epoch)
-			r.offeredTo(e.Server)
-			r.takeOver(e.Server)
+			r.noteLeadershipOffered(e.Server)
+			r.followSuccessor(e.Server)
 		case zab.ServingStarted:
 			if e.Server != 0 {
 				r.election.Followed(e.Server)
@@ -124,8 +124,8 @@ func (r *Replica) handleEvents(events []zab.Event) {
 	}
 }
 
-// refreshLocal updates what the election must know about this server.
-func (r *Replica) refreshLocal() {
+// updateElectionState updates what the election must know about this server.
+func (r *Replica) updateElectionState() {
 	local := &r.local
 	local.Role = electionRole(r.core)
 	local.Last = r.core.Durable()
@@ -139,7 +139,7 @@ func (r *Replica) refreshLocal() {
 		r.serversChanged = false
 		local.Electorates = r.core.Electorates()
 		local.Peers = r.peers()
-		r.forgetPreferred()
+		r.prunePreferredLeaders()
 	}
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Reaping says when the leader removes idle nodes. These are empty containers, and TTL nodes that were not changed for
+// ReaperOptions says when the leader removes idle nodes. These are empty containers, and TTL nodes that were not changed for
 // too long.
-type Reaping struct {
+type ReaperOptions struct {
 	Interval clock.Millis // the time between two scans of the tree; 0 disables reaping
 	// PerMinute limits the removals in a minute, and spaces them evenly. With 0, they go as fast as the cluster commits them.
 	PerMinute int
@@ -26,7 +26,7 @@ type reaper struct {
 	idle     []string // the nodes that the last part of the scan has found due for removal
 	pace     reapPace
 	late     bool // the removals of the current or the last scan have outlasted the interval
-	// queuedUpTo is the value of ordering.taken at which the latest removal has left the queue.
+	// queuedUpTo is the value of proposalQueue.taken at which the latest removal has left the queue.
 	queuedUpTo int64
 	// missed counts, for each guest (a server that follows without being a member), the consecutive scans during which
 	// it was absent. The key is the path of the znode that holds its permission.
@@ -49,9 +49,9 @@ func (p *reapPace) due(now clock.Millis, perMinute int) bool {
 	return perMinute == 0 || p.done*60_000 <= int64(now-p.from)*int64(perMinute)
 }
 
-// reap proposes the removal of idle nodes, which are those that are due for removal. The tree checks each one again
+// reapExpiredZnodes proposes the removal of idle nodes, which are those that are due for removal. The tree checks each one again
 // when it applies the removal, so a node that has got a child by then stays.
-func (r *Replica) reap() {
+func (r *Replica) reapExpiredZnodes() {
 	reaper := &r.reaper
 	if r.opt.Reaping.Interval == 0 || r.expiry == nil || !r.core.CanPropose() {
 		reaper.scan = tree.ReapScan{}
@@ -62,7 +62,7 @@ func (r *Replica) reap() {
 	}
 	if reaper.membersChanged {
 		reaper.membersChanged = false
-		r.endPermissionsOfMembers()
+		r.deleteGuestPermissionsOfMembers()
 	}
 	for range reapStepsMax {
 		if !r.reapStep() {
@@ -78,7 +78,7 @@ const reapStepsMax = 4
 func (r *Replica) reapStep() (more bool) {
 	reaper := &r.reaper
 	if len(reaper.idle) == 0 {
-		r.findIdle()
+		r.scanForExpiredZnodes()
 	}
 	switch isOverdue := r.now > reaper.nextScan; {
 	case isOverdue && len(reaper.idle) > 0:
@@ -101,12 +101,12 @@ func (r *Replica) reapStep() (more bool) {
 	return lags && len(reaper.idle) == 0
 }
 
-// ReapsLate reports whether this server leads, and needs longer than the interval to remove what a scan finds. It stays set until a
+// ReaperIsBehind reports whether this server leads, and needs longer than the interval to remove what a scan finds. It stays set until a
 // scan has ended in time.
-func (r *Replica) ReapsLate() bool { return r.reaper.late }
+func (r *Replica) ReaperIsBehind() bool { return r.reaper.late }
 
-// findIdle continues the scan for nodes to remove, or begins a new scan, when that is due.
-func (r *Replica) findIdle() {
+// scanForExpiredZnodes continues the scan for nodes to remove, or begins a new scan, when that is due.
+func (r *Replica) scanForExpiredZnodes() {
 	options := &r.opt.Reaping
 	reaper := &r.reaper
 	begins := !reaper.scan.Running()
@@ -120,7 +120,7 @@ func (r *Replica) findIdle() {
 	reaper.idle = reaper.scan.Step(r.state.Tree, r.wallMs, options.NeverUsedMs)
 	if begins {
 		reaper.nextScan = r.now + options.Interval
-		reaper.idle = append(reaper.idle, r.departedGuests()...)
+		reaper.idle = append(reaper.idle, r.expiredGuestPaths()...)
 	}
 }
 
@@ -130,7 +130,7 @@ func reapTransaction(path string) []byte {
 	// form.
 	if strings.HasPrefix(path, roster.GuestPrefix) {
 		request := wire.PathVersionRequest{Path: []byte(path), Version: -1}
-		return asSuperUser(tree.OpDelete, request.Append(nil))
+		return superUserTxn(tree.OpDelete, request.Append(nil))
 	}
 	request := wire.PathRequest{Path: []byte(path)}
 	return tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpReap, Body: request.Append(nil)})

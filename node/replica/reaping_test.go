@@ -17,12 +17,12 @@ func withIdleContainers(t *testing.T, count, perMinute int) (leader *loneLeader,
 	leader = newLoneLeader(t, zab.DefaultCounterLimit)
 	for i := range count {
 		create := wire.CreateRequest{Path: fmt.Append(nil, "/order-", i), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Flags: wire.FlagContainer}
-		leader.Submit(asSuperUser(tree.OpCreateContainer, create.Append(nil)))
+		leader.Submit(superUserTxn(tree.OpCreateContainer, create.Append(nil)))
 	}
 	leader.run(10)
 	others = leader.State().Tree.NodeCount() - count
 	require.Positive(t, others)
-	leader.opt.Reaping = Reaping{Interval: 1000, PerMinute: perMinute, NeverUsedMs: 1}
+	leader.opt.Reaping = ReaperOptions{Interval: 1000, PerMinute: perMinute, NeverUsedMs: 1}
 	return leader, others
 }
 
@@ -40,7 +40,7 @@ func TestReapingWithoutALimitKeepsPace(t *testing.T) {
 	leader, others := withIdleContainers(t, 30_000, 0)
 	leader.run(10)
 	assert.Equal(t, others, leader.State().Tree.NodeCount())
-	assert.False(t, leader.ReapsLate())
+	assert.False(t, leader.ReaperIsBehind())
 }
 
 // Each batch has more creates than one step of a scan can find.
@@ -51,7 +51,7 @@ func TestReapingKeepsPaceWithLargeBatches(t *testing.T) {
 	for batch := range batches {
 		for i := range perBatch {
 			create := wire.CreateRequest{Path: fmt.Append(nil, "/", batch, "-", i), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermAll)), Flags: wire.FlagContainer}
-			leader.Submit(asSuperUser(tree.OpCreateContainer, create.Append(nil)))
+			leader.Submit(superUserTxn(tree.OpCreateContainer, create.Append(nil)))
 		}
 		leader.run(1)
 	}
@@ -75,10 +75,10 @@ func TestReapingWaitsForAStuckDisk(t *testing.T) {
 func TestReapingSaysWhenItIsBehind(t *testing.T) {
 	leader, others := withIdleContainers(t, 300, 6000) // three intervals
 	leader.run(50)
-	assert.False(t, leader.ReapsLate())
+	assert.False(t, leader.ReaperIsBehind())
 	leader.run(100)
-	assert.True(t, leader.ReapsLate())
+	assert.True(t, leader.ReaperIsBehind())
 	leader.run(200)
 	assert.Equal(t, others, leader.State().Tree.NodeCount())
-	assert.False(t, leader.ReapsLate())
+	assert.False(t, leader.ReaperIsBehind())
 }

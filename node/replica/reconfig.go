@@ -34,8 +34,8 @@ func (r *Replica) reconfigure(encoded []byte) []byte {
 	if tree.DecodeTransaction(encoded, &txn) != nil {
 		return nil
 	}
-	if asksForFormat(&txn) {
-		return r.switchFormat(&txn)
+	if requestsFormatUpgrade(&txn) {
+		return r.formatUpgradeTxn(&txn)
 	}
 	code := r.tryReconfigure(&txn)
 	if code == wire.OK {
@@ -48,9 +48,9 @@ func (r *Replica) reconfigure(encoded []byte) []byte {
 	return refuseReconfig(&txn, code)
 }
 
-// mayLackSession reports whether a reconfig must wait until the leader has applied its log. A follower can apply the start or the
+// reconfigMustWaitForApply reports whether a reconfig must wait until the leader has applied its log. A follower can apply the start or the
 // move of a session first, and the leader would then take that client's session for expired or moved.
-func (r *Replica) mayLackSession(encoded []byte) bool {
+func (r *Replica) reconfigMustWaitForApply(encoded []byte) bool {
 	var txn tree.Transaction
 	if r.state.Zxid == r.core.Last() || tree.DecodeTransaction(encoded, &txn) != nil {
 		return false
@@ -101,7 +101,7 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 	denial := r.state.Tree.CheckReconfig(txn, r.opt.Settings)
 	if err := r.core.CheckReconfigure(members); err != nil {
 		if denial == wire.OK && errors.Is(err, zab.ErrReconfigNoQuorum) {
-			r.expectGuests(members)
+			r.allowJoiningMembers(members)
 		}
 		return reconfigCode(err)
 	}
@@ -117,9 +117,9 @@ func (r *Replica) tryReconfigure(txn *tree.Transaction) wire.ErrorCode {
 // guestConnectTimeout is how long a server that may follow can take to connect. A refused server tries again within a second.
 const guestConnectTimeout clock.Millis = 5000
 
-// expectGuests lets the servers that a permitted reconfig adds copy the data (rule a-request-names-a-server). While they connect
+// allowJoiningMembers lets the servers that a permitted reconfig adds copy the data (rule a-request-names-a-server). While they connect
 // or copy, the reconfig is refused as premature, and its client's server repeats it. So no other write has to wait.
-func (r *Replica) expectGuests(members []zab.Member) {
+func (r *Replica) allowJoiningMembers(members []zab.Member) {
 	isNamed := r.opt.NameGuests != nil && r.opt.NameGuests(members)
 	copies := func(f zab.FollowerStatus) bool {
 		return !f.Member && !f.UpToDate && !f.Behind && memberIn(members, f.Server) != nil
@@ -181,8 +181,8 @@ func nextMembers(current []zab.Member, req *wire.ReconfigRequest) ([]zab.Member,
 // keepSecurePort returns the addresses in a member's new line, with the present secure port if that line has none. A
 // program that does not know secure ports would otherwise close the port, or turn it into a plain one.
 func keepSecurePort(next, present *zab.Member) string {
-	line, _ := addressing.Stored(next) // parseMembers has checked it
-	kept, hasAddresses := addressing.Stored(present)
+	line, _ := addressing.ParseMember(next) // parseMembers has checked it
+	kept, hasAddresses := addressing.ParseMember(present)
 	if !hasAddresses || kept.SecurePort == 0 || line.SecurePort != 0 || !memberlist.SameHost(line.Host, kept.Host) {
 		return next.Address
 	}
@@ -243,7 +243,7 @@ func parseMembers(text string) (members []zab.Member, ok bool) {
 func distinctAddresses(present, joining []zab.Member, complete bool) bool {
 	used := map[string]bool{}
 	for i, m := range slices.Concat(present, joining) {
-		s, hasAddresses := addressing.Stored(&m)
+		s, hasAddresses := addressing.ParseMember(&m)
 		if !hasAddresses {
 			continue // from a node table without addresses
 		}

@@ -18,13 +18,13 @@ type Options struct {
 	Settings       tree.Settings
 	// ExpiryGranule is the resolution of session deadlines.
 	ExpiryGranule clock.Millis
-	// ReportPeriod is how often servers call Touch. A session gets that much more time than its timeout.
+	// ReportPeriod is how often servers call TouchSessions. A session gets that much more time than its timeout.
 	ReportPeriod clock.Millis
 	// TreeBytesMax is the size at which this server, as leader, refuses to let the tree grow. 0 means no limit.
 	TreeBytesMax int64
 	// ApplyCostMax limits the work of one Apply, in the units of tree.Result.Cost. 0 means the work of about 5 ms.
 	ApplyCostMax int
-	Reaping      Reaping
+	Reaping      ReaperOptions
 	Reconfig     Reconfig
 	// MayReconfigure can refuse the members that a reconfig asks for; nil allows all.
 	MayReconfigure func(current, next []zab.Member) bool
@@ -64,15 +64,15 @@ type Sink interface {
 	tree.EventSink
 	// Reply delivers the result of a local client's request. txn and res are valid only during the call.
 	Reply(request uint64, z zxid.Zxid, txn *tree.Transaction, res *tree.Result)
-	// Written reports a transaction that has changed znodes for a client of any server.
-	Written(txn *tree.Transaction, res *tree.Result)
+	// OnWriteApplied reports a transaction that has changed znodes for a client of any server.
+	OnWriteApplied(txn *tree.Transaction, res *tree.Result)
 	// SessionClosed reports that a session was closed or has expired.
 	SessionClosed(res *tree.Result)
 	// SessionMoved reports that a session was created or attached. It gets the server to which the session is now
 	// connected, and that server's request number for the transaction.
 	SessionMoved(session uint64, owner zxid.ServerID, request uint64)
-	// Spent returns the cost of the calls since the last Spent, in the units of tree.Result.Cost.
-	Spent() int
+	// TakeReplyCost returns the cost of the calls since the last TakeReplyCost, in the units of tree.Result.Cost.
+	TakeReplyCost() int
 }
 
 // Replica is one server without I/O. It is not safe for concurrent use.
@@ -99,7 +99,7 @@ type Replica struct {
 	serversChanged bool
 	// guests are the servers that get heartbeats although they are not members; see SetGuests.
 	guests []zxid.ServerID
-	// succession holds the results of probing the links between the other voters. Only Margin uses them.
+	// succession holds the results of probing the links between the other voters. Only FaultTolerance uses them.
 	succession linkprobe.Links
 	// transferPending is set if a leadership transfer has made the broadcast lead or follow without the election's
 	// advice. The broadcast then has more outputs, which exchange must fetch.
@@ -111,14 +111,14 @@ type Replica struct {
 	// diskLimit is the size at which the disks stop the growth of the tree; 0 for none. See SetDiskLimit.
 	diskLimit int64
 	// preferred are the servers with a higher priority than this one.
-	preferred map[zxid.ServerID]*preferred
+	preferred map[zxid.ServerID]*preferredLeader
 
 	// A transaction of this server's clients stays in r.outbox until it is applied. A follower copies it to r.forward,
 	// which becomes the next message to the leader. A leader passes it to r.order.
 	outbox  outbox
 	waiters Waiters
 	forward []byte
-	order   ordering
+	order   proposalQueue
 
 	// lastReadRound is the newest round of reads that this server has started. The field 'grants' has the leader's
 	// replies, in order. Each stays until this server has applied the record that it names.
@@ -126,15 +126,15 @@ type Replica struct {
 	grants        []zab.Grant
 
 	// expiry is nil unless this server leads and has the whole table of sessions.
-	expiry  *expiry
-	expired []tree.Expiry // since the last call of Expiries
+	expiry  *sessionTracker
+	expired []tree.Expiry // since the last call of TakeExpiries
 	reaper  reaper
 
 	// wasCopy is set if the tree was a copy of another cluster's at the last Apply.
 	wasCopy  bool
-	takeback takeback
+	takeback migrationRollback
 
-	comparison comparison
+	comparison digestComparison
 	mismatch   foundMismatch
 }
 
@@ -152,7 +152,7 @@ func New(o Options, rec zab.Recovered, state *State) *Replica {
 		state:          state,
 		serversChanged: true,
 		reaper:         reaper{membersChanged: true},
-		preferred:      make(map[zxid.ServerID]*preferred),
+		preferred:      make(map[zxid.ServerID]*preferredLeader),
 		outbox:         outbox{interrupted: true},
 	}
 	r.opt.Zab.MayServe = r.mayServe
@@ -170,10 +170,10 @@ func (r *Replica) Election() *election.Core { return r.election }
 // State returns the replicated state. The caller must hold its lock.
 func (r *Replica) State() *State { return r.state }
 
-// Decided returns the newest record that is both applied and durable on this server. The log may be marked as committed
+// LastAppliedAndDurable returns the newest record that is both applied and durable on this server. The log may be marked as committed
 // only up to that record. Beyond that record, a lagging disk may still hold old records that the leader has since
 // replaced. If they were marked as committed, a restart would apply them.
-func (r *Replica) Decided() zxid.Zxid { return min(r.state.Zxid, r.core.Durable()) }
+func (r *Replica) LastAppliedAndDurable() zxid.Zxid { return min(r.state.Zxid, r.core.Durable()) }
 
 // Tick advances time. now is monotonic. wallMs is the wall clock in milliseconds since the Unix epoch; it is
 // used only for timestamps (rule no-wall-clock).
@@ -198,12 +198,12 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 			r.expiry.discountPause(gap)
 		}
 		r.expiry.scan(r.state.Tree)
-		r.expire()
+		r.expireSessions()
 	}
-	r.reap()
-	r.stayAboveOriginalEpoch()
-	r.takeBack()
-	r.compareIfDue()
+	r.reapExpiredZnodes()
+	r.keepEpochAboveMirrorSource()
+	r.rollBackInterruptedMigration()
+	r.compareDigestsIfDue()
 }
 
 // clockStepBackMsMax is the largest backward step of the wall clock during which timestamps stand still instead of
@@ -220,9 +220,9 @@ func nextTimestamp(last, now int64) int64 {
 	return max(last, now)
 }
 
-// Install replaces the replicated state by an installed snapshot. The caller holds the tree's lock and has
+// InstallSnapshot replaces the replicated state by an installed snapshot. The caller holds the tree's lock and has
 // already reported the install with Persisted.
-func (r *Replica) Install(s *State) {
+func (r *Replica) InstallSnapshot(s *State) {
 	covered := 0
 	for _, rec := range r.backlog.records {
 		if rec.Zxid <= s.Zxid {

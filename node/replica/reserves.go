@@ -46,9 +46,9 @@ const (
 	reviewEvery  clock.Millis = 1000
 )
 
-// reserves tracks the space that a leader has granted beyond the tree's limit. It is not replicated, and Apply does not
+// overflowReserve tracks the space that a leader has granted beyond the tree's limit. It is not replicated, and Apply does not
 // depend on it.
-type reserves struct {
+type overflowReserve struct {
 	unit int64 // in bytes; see unitsInLimit
 	// start is the size of the tree at which the reserves begin. It is 0 until the tree is first full. Usually it
 	// equals the limit. It is higher if this leader has found the tree larger than the limit, as after an election, a
@@ -58,7 +58,7 @@ type reserves struct {
 	// leader would add its reserves on top of its predecessor's.
 	ceiling int64
 
-	shares       map[shareKey]*share
+	shares       map[shareKey]*sessionShare
 	recordsBytes int64 // the memory that tracks the shares
 }
 
@@ -70,31 +70,31 @@ type shareKey struct {
 	containers bool
 }
 
-// share is what one session has of the reserves. The tree itself counts the session's ephemeral znodes.
-type share struct {
+// sessionShare is what one session has of the reserves. The tree itself counts the session's ephemeral znodes.
+type sessionShare struct {
 	after      zxid.Zxid        // the end of the log just before the session last used a reserve
 	small      map[string]int64 // the bytes of its small znodes, by path; some may have been deleted
 	smallBytes int64            // their sum
 	reviewedAt clock.Millis     // when forgetDeleted last ran for this share
 }
 
-// useReserves decides whether a transaction may use the reserves of a full tree. The last argument is the size that the
+// tryOverflowReserve decides whether a transaction may use the reserves of a full tree. The last argument is the size that the
 // tree would have after the transaction.
-func (r *Replica) useReserves(txn *tree.Transaction, growth tree.Growth, bytes int64) verdict {
+func (r *Replica) tryOverflowReserve(txn *tree.Transaction, growth tree.Growth, bytes int64) verdict {
 	t := r.state.Tree
 	reserves := &r.order.screening.reserves
 	reserves.updateBounds(t.Bytes(), r.treeLimit())
 	if growth.Ordinary > 0 {
 		return refuseGrowth
 	}
-	if growth.Access > 0 && bytes > reserves.end(unitsForAccess) {
+	if growth.Access > 0 && bytes > reserves.limitBytes(unitsForAccess) {
 		return refuseGrowth
 	}
 	unapplied := bytes - t.Bytes()
 	if growth.System > 0 && t.SystemBytes()+unapplied > r.treeLimit()/16 {
 		return refuseGrowth
 	}
-	if bytes <= reserves.end(unitsForAnyEphemerals) {
+	if bytes <= reserves.limitBytes(unitsForAnyEphemerals) {
 		growth.Ephemeral = 0
 	}
 	if growth.Ephemeral == 0 && growth.Small == 0 {
@@ -103,23 +103,23 @@ func (r *Replica) useReserves(txn *tree.Transaction, growth tree.Growth, bytes i
 
 	holder := shareKey{session: txn.Session, containers: growth.Ephemeral == 0 && createsContainer(txn)}
 	ownShare := reserves.shareOf(holder, t)
-	if v := r.checkShare(holder, ownShare, growth); v != admit {
+	if v := r.checkSessionShare(holder, ownShare, growth); v != admit {
 		return v
 	}
-	sizeLimit := reserves.end(unitsForEphemerals)
+	sizeLimit := reserves.limitBytes(unitsForEphemerals)
 	// The locks and queues of package recipes create an ephemeral znode together with its parents.
 	bringsParents := growth.Ephemeral > 0 && growth.Small > 0
 	if holder.containers || bringsParents {
-		sizeLimit = reserves.end(unitsForContainers)
+		sizeLimit = reserves.limitBytes(unitsForContainers)
 	} else if growth.Small > 0 {
-		sizeLimit = reserves.end(unitsForSmall)
+		sizeLimit = reserves.limitBytes(unitsForSmall)
 	}
 	if bytes > sizeLimit {
 		return refuseReserve
 	}
 	ownShare.after = r.core.Last()
 	if growth.Small > 0 {
-		paths := smallPaths(txn, t)
+		paths := smallZnodePaths(txn, t)
 		for _, path := range paths {
 			reserves.record(ownShare, path, growth.Small/int64(len(paths)))
 		}
@@ -127,8 +127,8 @@ func (r *Replica) useReserves(txn *tree.Transaction, growth tree.Growth, bytes i
 	return admit
 }
 
-// checkShare decides whether a session's share allows this growth.
-func (r *Replica) checkShare(holder shareKey, ownShare *share, growth tree.Growth) verdict {
+// checkSessionShare decides whether a session's share allows this growth.
+func (r *Replica) checkSessionShare(holder shareKey, ownShare *sessionShare, growth tree.Growth) verdict {
 	t := r.state.Tree
 	reserves := &r.order.screening.reserves
 	treeShowsShare := r.appliedBeyond(ownShare.after)
@@ -171,7 +171,7 @@ func createsContainer(txn *tree.Transaction) bool {
 }
 
 // updateBounds sets where the reserves begin and end, given the size of a full tree.
-func (rs *reserves) updateBounds(bytes, limit int64) {
+func (rs *overflowReserve) updateBounds(bytes, limit int64) {
 	rs.unit = max(limit/unitsInLimit, unitBytesMin)
 	allReserves := unitsForAccess * rs.unit
 	if rs.start == 0 || bytes < rs.start || bytes > rs.start+allReserves {
@@ -184,13 +184,15 @@ func (rs *reserves) updateBounds(bytes, limit int64) {
 	}
 }
 
-// end returns the size of the tree at which a reserve of the given number of units ends.
-func (rs *reserves) end(units int64) int64 { return min(rs.start+units*rs.unit, rs.ceiling) }
+// limitBytes returns the size of the tree at which a reserve of the given number of units ends.
+func (rs *overflowReserve) limitBytes(units int64) int64 {
+	return min(rs.start+units*rs.unit, rs.ceiling)
+}
 
 // shareOf returns a session's share, which may be new.
-func (rs *reserves) shareOf(holder shareKey, t *tree.Tree) *share {
+func (rs *overflowReserve) shareOf(holder shareKey, t *tree.Tree) *sessionShare {
 	if limit := max(2*rs.unit, recordedBytesMin); rs.recordsBytes > limit {
-		rs.forgetEnded(t)
+		rs.forgetClosedSessions(t)
 		// If that has not freed enough memory, forget all shares. Every session then gets a fresh share, but the
 		// reserves as a whole stay limited.
 		if rs.recordsBytes > limit/2 {
@@ -202,16 +204,16 @@ func (rs *reserves) shareOf(holder shareKey, t *tree.Tree) *share {
 		return ownShare
 	}
 	if rs.shares == nil {
-		rs.shares = map[shareKey]*share{}
+		rs.shares = map[shareKey]*sessionShare{}
 	}
-	ownShare := &share{small: map[string]int64{}}
+	ownShare := &sessionShare{small: map[string]int64{}}
 	rs.shares[holder] = ownShare
 	rs.recordsBytes += recordBytes
 	return ownShare
 }
 
 // record adds small znodes to a share. A path that is set or created again counts once.
-func (rs *reserves) record(ownShare *share, path string, bytes int64) {
+func (rs *overflowReserve) record(ownShare *sessionShare, path string, bytes int64) {
 	before, known := ownShare.small[path]
 	if !known {
 		rs.recordsBytes += recordBytes + int64(len(path))
@@ -222,7 +224,7 @@ func (rs *reserves) record(ownShare *share, path string, bytes int64) {
 }
 
 // forgetDeleted removes the znodes that no longer exist from a share, so that the session can use their space again.
-func (rs *reserves) forgetDeleted(ownShare *share, t *tree.Tree) {
+func (rs *overflowReserve) forgetDeleted(ownShare *sessionShare, t *tree.Tree) {
 	for path, bytes := range ownShare.small {
 		if _, exists := t.EphemeralOwner(path); !exists {
 			delete(ownShare.small, path)
@@ -232,8 +234,8 @@ func (rs *reserves) forgetDeleted(ownShare *share, t *tree.Tree) {
 	}
 }
 
-// forgetEnded drops the shares of sessions that the tree does not have.
-func (rs *reserves) forgetEnded(t *tree.Tree) {
+// forgetClosedSessions drops the shares of sessions that the tree does not have.
+func (rs *overflowReserve) forgetClosedSessions(t *tree.Tree) {
 	for holder, ownShare := range rs.shares {
 		if _, exists := t.Session(holder.session); exists {
 			continue
@@ -246,9 +248,9 @@ func (rs *reserves) forgetEnded(t *tree.Tree) {
 	}
 }
 
-// smallPaths returns the paths under which a share records a transaction's small znodes. These are all paths that the
+// smallZnodePaths returns the paths under which a share records a transaction's small znodes. These are all paths that the
 // transaction creates or, if it creates none, the first path that it sets. The result has at least one element.
-func smallPaths(txn *tree.Transaction, t *tree.Tree) []string {
+func smallZnodePaths(txn *tree.Transaction, t *tree.Tree) []string {
 	var created []string
 	firstSet := ""
 	for s := range txn.Steps {

@@ -147,7 +147,7 @@ func TestReservesEnd(t *testing.T) {
 	for range 10 {
 		leak(wire.FlagPersistent)
 		leak(wire.FlagEphemeral)
-		leader.order = ordering{} // as for a new leader
+		leader.order = proposalQueue{} // as for a new leader
 	}
 	if bytes := leader.state.Tree.Bytes(); bytes > fullLimit+fullLimit/8 {
 		t.Errorf("the tree has %d bytes", bytes)
@@ -158,7 +158,7 @@ func TestLocksWorkInATreeBeyondItsLimit(t *testing.T) {
 	for _, limit := range []int64{fullLimit * 93 / 100, fullLimit * 85 / 100, fullLimit / 4} {
 		s := newLeaderWithFullTree(t)
 		s.opt.TreeBytesMax = limit
-		s.order = ordering{}
+		s.order = proposalQueue{}
 		s.lock(t, "/lock")
 	}
 }

@@ -7,20 +7,20 @@ import (
 
 // This file re-exports the names of the internal package roster that packages outside node need.
 
-// HelperNumbers is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
+// FirstTransientID is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
 // above the numbers of members.
-const HelperNumbers = roster.HelperNumbers
+const FirstTransientID = roster.FirstTransientID
 
 type (
 	// MisconfiguredError means that this server must stop, because it was started with wrong settings.
 	MisconfiguredError = roster.MisconfiguredError
-	// RivalError stops a server that has bootstrapped a cluster on its own, if another server of its node table has
+	// DuplicateClusterError stops a server that has bootstrapped a cluster on its own, if another server of its node table has
 	// done the same.
-	RivalError = roster.RivalError
+	DuplicateClusterError = roster.DuplicateClusterError
 )
 
 // ErrToken is returned for an invalid token.
 var ErrToken = roster.ErrToken
 
-// ServersOnly returns an entry of an access list that allows only the super user.
-func ServersOnly() wire.ACL { return roster.ServersOnly() }
+// SuperUserOnlyACL returns an entry of an access list that allows only the super user.
+func SuperUserOnlyACL() wire.ACL { return roster.SuperUserOnlyACL() }

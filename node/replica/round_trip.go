@@ -15,15 +15,15 @@ func (r *Replica) SetRoundTrip(id zxid.ServerID, roundTrip clock.Millis) {
 // that server does, instead of waiting for its message.
 const distantRoundTrip clock.Millis = 10
 
-func (r *Replica) isDistant(id zxid.ServerID) bool {
+func (r *Replica) hasHighLatency(id zxid.ServerID) bool {
 	return r.election.RoundTrip(id) >= distantRoundTrip
 }
 
-// CheckConnections gives up a distant leader if its connections on both ports have just closed, which suggests that its
+// DropLeaderIfDisconnected gives up a distant leader if its connections on both ports have just closed, which suggests that its
 // process has ended (rule dial-ahead). The given function reports whether a server is connected to this one's
 // server_port.
-func (r *Replica) CheckConnections(connected func(zxid.ServerID) bool) {
-	if leader := r.core.Redials(); leader != 0 && r.isDistant(leader) && !connected(leader) {
+func (r *Replica) DropLeaderIfDisconnected(connected func(zxid.ServerID) bool) {
+	if leader := r.core.Redials(); leader != 0 && r.hasHighLatency(leader) && !connected(leader) {
 		r.election.Refused(leader)
 		r.core.Leave("the leader has closed its connections")
 	}

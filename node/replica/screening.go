@@ -12,15 +12,15 @@ import (
 // not make: the limit of the tree's size, and versions that would wrap to -1
 // (design note "The leader screens writes").
 
-// screening accounts for the transactions that the leader has proposed, but not yet applied to its tree. It keeps only
+// pendingGrowth accounts for the transactions that the leader has proposed, but not yet applied to its tree. It keeps only
 // two running totals, an older and a newer one, so it needs no memory per record. Once all records in the older total
 // are applied, the newer total takes its place. A record may therefore still be counted for a while after it was
 // applied.
-type screening struct {
+type pendingGrowth struct {
 	older, newer unapplied
 	olderEnds    zxid.Zxid // the last record that the older total includes
-	skip         []byte    // the last tree.Wrap.Skip that avoidWrap has proposed for the waiting transaction
-	reserves     reserves
+	skip         []byte    // the last tree.Wrap.Skip that avoidVersionWraparound has proposed for the waiting transaction
+	reserves     overflowReserve
 	// neutralMultiAfter is set when the leader admits a multi into a full tree because it frees as much as it adds. It
 	// is the record that precedes the latest such multi; 0 for none.
 	neutralMultiAfter zxid.Zxid
@@ -29,7 +29,7 @@ type screening struct {
 // unapplied sums up proposed transactions: their encoded length, and how much they may enlarge the tree, in bytes.
 type unapplied struct{ length, growth int64 }
 
-func (s *screening) dropApplied(applied, last zxid.Zxid) {
+func (s *pendingGrowth) dropApplied(applied, last zxid.Zxid) {
 	switch {
 	case applied >= last:
 		s.older = unapplied{}
@@ -41,9 +41,9 @@ func (s *screening) dropApplied(applied, last zxid.Zxid) {
 	}
 }
 
-// screen returns what to propose in the place of txn, usually txn itself. If the second result is true, the transaction
+// checkBeforePropose returns what to propose in the place of txn, usually txn itself. If the second result is true, the transaction
 // and all later ones must wait until more records are applied.
-func (r *Replica) screen(txn []byte) (_ []byte, wait bool) {
+func (r *Replica) checkBeforePropose(txn []byte) (_ []byte, wait bool) {
 	growthMax := tree.GrowthMax(txn)
 	if growthMax == 0 {
 		return txn, false
@@ -51,12 +51,12 @@ func (r *Replica) screen(txn []byte) (_ []byte, wait bool) {
 	screening := &r.order.screening
 	screening.dropApplied(r.state.Zxid, r.core.Last())
 	if r.state.Tree.VersionsWrap() {
-		txn, wait = r.avoidWrap(txn)
+		txn, wait = r.avoidVersionWraparound(txn)
 		if wait {
 			return nil, true
 		}
 	}
-	growth, v := r.judgeGrowth(txn, growthMax)
+	growth, v := r.checkTreeLimit(txn, growthMax)
 	switch v {
 	case admit:
 	case postpone:
@@ -84,9 +84,9 @@ const (
 	refuseReserve         // it may use a reserve, but other sessions have used that reserve up
 )
 
-// judgeGrowth decides whether the tree has space for a transaction that adds at most growthMax bytes. If so, it also
+// checkTreeLimit decides whether the tree has space for a transaction that adds at most growthMax bytes. If so, it also
 // returns the bytes to count until the transaction is applied.
-func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verdict) {
+func (r *Replica) checkTreeLimit(txn []byte, growthMax int64) (growth int64, v verdict) {
 	screening := &r.order.screening
 	limit := r.treeLimit()
 	used := r.state.Tree.Bytes() + screening.older.growth + screening.newer.growth
@@ -110,7 +110,7 @@ func (r *Replica) judgeGrowth(txn []byte, growthMax int64) (growth int64, v verd
 	if decoded.Session == 0 { // a server's own transaction
 		return growth, admit
 	}
-	v = r.useReserves(&decoded, estimate, used+growth)
+	v = r.tryOverflowReserve(&decoded, estimate, used+growth)
 	if v == admit || v == postpone {
 		return growth, v
 	}
@@ -137,11 +137,11 @@ func (r *Replica) hasUnapplied() bool { return r.state.Zxid < r.core.Last() }
 // changeBytesMin is a lower bound for the encoded length of one change of a znode in a transaction.
 const changeBytesMin = 12
 
-// avoidWrap keeps a transaction from raising a znode's version to -1, which clients use to mean "any version". If the
+// avoidVersionWraparound keeps a transaction from raising a znode's version to -1, which clients use to mean "any version". If the
 // version is close to -1, the transaction waits until all earlier transactions are applied. If it would then reach -1,
 // the leader first proposes a transaction that skips that version. It refuses the client's transaction only if skipping
 // is impossible.
-func (r *Replica) avoidWrap(txn []byte) (_ []byte, wait bool) {
+func (r *Replica) avoidVersionWraparound(txn []byte) (_ []byte, wait bool) {
 	var decoded tree.Transaction
 	if tree.DecodeTransaction(txn, &decoded) != nil {
 		return txn, false

@@ -16,26 +16,26 @@ func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) [
 	if followerApplied == 0 {
 		return encoded
 	}
-	session, ok := r.attachedBy(encoded)
+	session, ok := r.sessionAttachedBy(encoded)
 	if !ok || !r.expiry.attachedAfter(session, followerApplied) {
 		return encoded
 	}
-	r.noteActive(session)
+	r.touchSession(session)
 	return tree.Refuse(encoded, tree.RefusedOvertaken)
 }
 
-// noteAttach checks whether a transaction attaches a session. If so, it keeps the session from expiring until that
+// trackSessionAttach checks whether a transaction attaches a session. If so, it keeps the session from expiring until that
 // transaction is applied, because the client is only waiting for the reply and must not count as silent.
-func (r *Replica) noteAttach(encoded []byte) {
-	if session, ok := r.attachedBy(encoded); ok {
-		r.noteActive(session)
-		r.expiry.attaching(session, 1)
+func (r *Replica) trackSessionAttach(encoded []byte) {
+	if session, ok := r.sessionAttachedBy(encoded); ok {
+		r.touchSession(session)
+		r.expiry.addPendingAttach(session, 1)
 	}
 }
 
-// attachedBy returns the session that a transaction will attach. It returns false for any other transaction, and while
+// sessionAttachedBy returns the session that a transaction will attach. It returns false for any other transaction, and while
 // this server does not keep the deadlines of sessions.
-func (r *Replica) attachedBy(encoded []byte) (session uint64, ok bool) {
+func (r *Replica) sessionAttachedBy(encoded []byte) (session uint64, ok bool) {
 	if r.expiry == nil || len(encoded) < tree.TransactionBytesMin || tree.TransactionOp(encoded) != tree.OpAttachSession {
 		return 0, false
 	}

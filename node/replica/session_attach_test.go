@@ -31,7 +31,7 @@ func TestStaleAttachIsRefused(t *testing.T) {
 			leader := newLoneLeader(t, zab.DefaultCounterLimit)
 			forward := func(txn tree.Transaction, password byte, seen zxid.Zxid) {
 				txn.Body = tree.AppendSessionBody(nil, 4000, [wire.PasswordBytes]byte{password}, 1)
-				leader.fromFollower(&zab.Message{Kind: TransactionRequest, Seq: uint64(seen), Payload: tree.AppendFramed(nil, &txn)})
+				leader.handleFollowerMessage(&zab.Message{Kind: TransactionRequest, Seq: uint64(seen), Payload: tree.AppendFramed(nil, &txn)})
 			}
 			commit := func() {
 				for leader.ready(); len(leader.disk) > 0; leader.ready() {

@@ -15,8 +15,8 @@ type sessionClients struct {
 	closed tree.Identities // the client of the last session that ended
 }
 
-// note updates the clients after t has applied a transaction.
-func (c *sessionClients) note(t *tree.Tree, txn *tree.Transaction, res *tree.Result) {
+// update updates the clients after t has applied a transaction.
+func (c *sessionClients) update(t *tree.Tree, txn *tree.Transaction, res *tree.Result) {
 	if res.Failed() {
 		return
 	}
@@ -73,7 +73,7 @@ func (s *State) IdentitiesOf(session uint64) tree.Identities { return s.clients.
 // expiryExamples is how many ephemeral znodes an Expiry names.
 const expiryExamples = 5
 
-// noteExpiry records the end of a session for Expiries, if the session has expired. The leader reports every expiry.
+// noteExpiry records the end of a session for TakeExpiries, if the session has expired. The leader reports every expiry.
 // The leader may not know who the client was, because it has restarted or runs an earlier release. In that case the
 // server to which the client was connected reports the expiry too.
 func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
@@ -97,8 +97,8 @@ func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
 	r.expired = append(r.expired, expiry)
 }
 
-// Expiries returns the expiries that this server should report, since the last call.
-func (r *Replica) Expiries() []tree.Expiry {
+// TakeExpiries returns the expiries that this server should report, since the last call.
+func (r *Replica) TakeExpiries() []tree.Expiry {
 	ended := r.expired
 	r.expired = nil
 	return ended

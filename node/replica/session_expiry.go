@@ -6,13 +6,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// expiry holds the deadlines of sessions. Only a serving leader has one. Deadlines are rounded up to a multiple of the
+// sessionTracker holds the deadlines of sessions. Only a serving leader has one. Deadlines are rounded up to a multiple of the
 // granularity, so touching a session is cheap. Servers report their active sessions only periodically, so every
 // deadline also allows for the wait until the next report (rule no-early-expiry).
 //
 // A new leader restarts the timeout of every session. There may be a million sessions, so each tick scans only a part
 // of the session table. A session cannot expire before the leader has given it a deadline.
-type expiry struct {
+type sessionTracker struct {
 	granularity clock.Millis
 	reportDelay clock.Millis // the longest time from a request to its report
 	start       clock.Millis // when this leader began to serve
@@ -41,8 +41,8 @@ type deadline struct {
 	lastAttach zxid.Zxid // the last creation or attach that this leader has applied; 0 for none
 }
 
-func newExpiry(granularity, reportDelay, now clock.Millis) *expiry {
-	return &expiry{
+func newSessionTracker(granularity, reportDelay, now clock.Millis) *sessionTracker {
+	return &sessionTracker{
 		granularity: granularity,
 		reportDelay: reportDelay,
 		start:       now,
@@ -53,7 +53,7 @@ func newExpiry(granularity, reportDelay, now clock.Millis) *expiry {
 	}
 }
 
-func (e *expiry) add(session uint64, timeout, now clock.Millis) {
+func (e *sessionTracker) add(session uint64, timeout, now clock.Millis) {
 	d := e.sessions[session]
 	if d == nil {
 		d = &deadline{}
@@ -65,34 +65,34 @@ func (e *expiry) add(session uint64, timeout, now clock.Millis) {
 	e.touch(session, now)
 }
 
-func (e *expiry) remove(session uint64) {
+func (e *sessionTracker) remove(session uint64) {
 	delete(e.sessions, session)
 	delete(e.silences, session)
 }
 
-// attaching adds delta to the number of pending transactions that attach a session to a connection. The session does
+// addPendingAttach adds delta to the number of pending transactions that attach a session to a connection. The session does
 // not expire while there are any.
-func (e *expiry) attaching(session uint64, delta int) {
+func (e *sessionTracker) addPendingAttach(session uint64, delta int) {
 	if d := e.sessions[session]; d != nil {
 		d.attaches = max(0, d.attaches+delta)
 	}
 }
 
-// attached notes that record z has attached a session.
-func (e *expiry) attached(session uint64, z zxid.Zxid) {
+// noteAttached notes that record z has attached a session.
+func (e *sessionTracker) noteAttached(session uint64, z zxid.Zxid) {
 	if d := e.sessions[session]; d != nil {
 		d.lastAttach = z
 	}
 }
 
 // attachedAfter reports whether a record after z has attached a session, or is about to.
-func (e *expiry) attachedAfter(session uint64, z zxid.Zxid) bool {
+func (e *sessionTracker) attachedAfter(session uint64, z zxid.Zxid) bool {
 	d := e.sessions[session]
 	return d != nil && (d.attaches > 0 || d.lastAttach > z)
 }
 
 // touch restarts a session's timeout. It returns false if the session has no deadline.
-func (e *expiry) touch(session uint64, now clock.Millis) bool {
+func (e *sessionTracker) touch(session uint64, now clock.Millis) bool {
 	d := e.sessions[session]
 	if d == nil {
 		return false
@@ -111,7 +111,7 @@ func (e *expiry) touch(session uint64, now clock.Millis) bool {
 const scanMax = 10_000
 
 // scan sets the deadlines of the next sessions of t, counted from the start of this leader's term.
-func (e *expiry) scan(t *tree.Tree) {
+func (e *sessionTracker) scan(t *tree.Tree) {
 	if e.scanned {
 		return
 	}
@@ -130,10 +130,10 @@ func (e *expiry) scan(t *tree.Tree) {
 }
 
 // discountPause excludes a pause of this server from all timeouts, because it could not hear its clients.
-func (e *expiry) discountPause(gap clock.Millis) { e.pausedFor += gap + e.granularity }
+func (e *sessionTracker) discountPause(gap clock.Millis) { e.pausedFor += gap + e.granularity }
 
 // nextDue returns the earliest time at which a session can expire.
-func (e *expiry) nextDue() clock.Millis {
+func (e *sessionTracker) nextDue() clock.Millis {
 	return clock.Millis(e.nextBucket)*e.granularity + e.pausedFor
 }
 
@@ -143,8 +143,8 @@ type overdue struct {
 	silence clock.Millis
 }
 
-// due removes and returns the expired sessions, up to the given number. Call it again for the remaining ones.
-func (e *expiry) due(now clock.Millis, limit int) (out []overdue) {
+// takeExpired removes and returns the expired sessions, up to the given number. Call it again for the remaining ones.
+func (e *sessionTracker) takeExpired(now clock.Millis, limit int) (out []overdue) {
 	for last := int64((now - e.pausedFor) / e.granularity); e.nextBucket <= last; e.nextBucket++ {
 		sessions := e.buckets[e.nextBucket]
 		for i, s := range sessions {

@@ -12,19 +12,19 @@ import (
 // TestReattachingShortensADeadline: if a client reconnects with a shorter timeout than before, the new one
 // applies.
 func TestReattachingShortensADeadline(t *testing.T) {
-	e := newExpiry(10, 0, 0)
+	e := newSessionTracker(10, 0, 0)
 	e.add(7, 10_000, 0)
 	e.touch(7, 100)
 	e.add(7, 500, 200)
-	if due := e.due(700, 10); len(due) != 0 {
+	if due := e.takeExpired(700, 10); len(due) != 0 {
 		t.Errorf("expired at 700, %v; its time is 500 from 200 on", due)
 	}
-	if due := e.due(720, 10); len(due) != 1 || due[0] != (overdue{7, 520}) {
+	if due := e.takeExpired(720, 10); len(due) != 1 || due[0] != (overdue{7, 520}) {
 		t.Errorf("due at 720: got %v, want session 7", due)
 	}
 	e.add(7, 500, 1000)
 	e.remove(7)
-	if due := e.due(20_000, 10); len(due) != 0 {
+	if due := e.takeExpired(20_000, 10); len(due) != 0 {
 		t.Errorf("a removed session is due: %v", due)
 	}
 }
@@ -32,12 +32,12 @@ func TestReattachingShortensADeadline(t *testing.T) {
 // TestDeadlineAllowsForTheNextReport: a request just before the timeout is reported up to a period later.
 func TestDeadlineAllowsForTheNextReport(t *testing.T) {
 	const period, timeout = 500, 4250
-	e := newExpiry(10, period, 0)
+	e := newSessionTracker(10, period, 0)
 	e.add(7, timeout, 0)
-	if due := e.due(timeout+period, 10); len(due) != 0 {
+	if due := e.takeExpired(timeout+period, 10); len(due) != 0 {
 		t.Errorf("%v expired before the report of its last request could arrive", due)
 	}
-	if due := e.due(timeout+period+10, 10); len(due) != 1 {
+	if due := e.takeExpired(timeout+period+10, 10); len(due) != 1 {
 		t.Errorf("got %v after the report was due, want session 7", due)
 	}
 }
@@ -61,7 +61,7 @@ func TestNewLeaderScansSessionsInParts(t *testing.T) {
 
 	leader.startExpiry() // as if this server had just become leader
 	began := leader.now
-	leader.Touch([]uint64{last, 12345})
+	leader.TouchSessions([]uint64{last, 12345})
 	if n := len(leader.expiry.sessions); n != 1 {
 		t.Errorf("%d sessions have deadlines at once, want only the active one", n)
 	}

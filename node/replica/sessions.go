@@ -8,11 +8,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// Touch reports the sessions whose clients were active on this server since the last call.
-func (r *Replica) Touch(sessions []uint64) {
+// TouchSessions reports the sessions whose clients were active on this server since the last call.
+func (r *Replica) TouchSessions(sessions []uint64) {
 	if r.expiry != nil {
 		for _, s := range sessions {
-			r.noteActive(s)
+			r.touchSession(s)
 		}
 		return
 	}
@@ -23,18 +23,18 @@ func (r *Replica) Touch(sessions []uint64) {
 	r.core.SendToLeader(zab.Message{Kind: SessionTouch, Payload: payload})
 }
 
-// touch is Touch for the payload of a follower's message.
-func (r *Replica) touch(b []byte) {
+// touchEncodedSessions is TouchSessions for the payload of a follower's message.
+func (r *Replica) touchEncodedSessions(b []byte) {
 	if r.expiry == nil {
 		return
 	}
 	for ; len(b) >= 8; b = b[8:] {
-		r.noteActive(binary.LittleEndian.Uint64(b))
+		r.touchSession(binary.LittleEndian.Uint64(b))
 	}
 }
 
-// noteActive restarts a session's timeout, even if a new leader has not reached that session in its table yet.
-func (r *Replica) noteActive(session uint64) {
+// touchSession restarts a session's timeout, even if a new leader has not reached that session in its table yet.
+func (r *Replica) touchSession(session uint64) {
 	exists := r.expiry.touch(session, r.now)
 	if exists {
 		return
@@ -47,15 +47,15 @@ func (r *Replica) noteActive(session uint64) {
 // expireMax limits the sessions that one tick expires. The next ticks expire the rest.
 const expireMax = 1000
 
-// expire proposes to close the sessions whose clients have been silent for too long.
-func (r *Replica) expire() {
+// expireSessions proposes to close the sessions whose clients have been silent for too long.
+func (r *Replica) expireSessions() {
 	if !r.core.CanPropose() {
 		return
 	}
 	if _, handedOver, _ := r.state.Tree.Mirror().Successor(); handedOver {
 		return // another cluster is in charge now, and decides when sessions expire
 	}
-	for _, due := range r.expiry.due(r.now, expireMax) {
+	for _, due := range r.expiry.takeExpired(r.now, expireMax) {
 		s := due.session
 		if _, exists := r.state.Tree.Session(s); !exists || r.state.Tree.FromOriginal(s) {
 			continue // copying has removed the session, or it is up to the original cluster to end it
@@ -66,10 +66,10 @@ func (r *Replica) expire() {
 	}
 }
 
-// considerExpiry starts session expiry on a leader as soon as it has applied the record that begins its epoch, even if
-// later records are still unapplied. When a cluster that was a copy of another cluster takes charge, considerExpiry
+// startExpiryIfReady starts session expiry on a leader as soon as it has applied the record that begins its epoch, even if
+// later records are still unapplied. When a cluster that was a copy of another cluster takes charge, startExpiryIfReady
 // restarts the timeouts of all sessions.
-func (r *Replica) considerExpiry() {
+func (r *Replica) startExpiryIfReady() {
 	wasCopy := r.wasCopy
 	r.wasCopy = !r.state.Tree.Mirror().InCharge()
 	if r.core.Role() != zab.Leading || !r.core.Serving() {
@@ -89,16 +89,16 @@ func (r *Replica) considerExpiry() {
 // startExpiry restarts the timeout of every session. It runs once the epoch record is applied, when the
 // session table is complete.
 func (r *Replica) startExpiry() {
-	r.expiry = newExpiry(r.opt.ExpiryGranule, r.opt.ReportPeriod, r.now)
+	r.expiry = newSessionTracker(r.opt.ExpiryGranule, r.opt.ReportPeriod, r.now)
 	r.reaper = reaper{nextScan: r.now + r.opt.Reaping.Interval} // give clients of the old leader time to reconnect
 }
 
 // updateSessions keeps deadlines and connections up to date with the session table.
 func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink Sink) {
 	if txn.Op == tree.OpAttachSession && r.expiry != nil && r.state.Tree.MayAttach(txn) {
-		r.noteActive(txn.Session)
-		r.expiry.attaching(txn.Session, -1)
-		r.expiry.attached(txn.Session, r.state.Zxid)
+		r.touchSession(txn.Session)
+		r.expiry.addPendingAttach(txn.Session, -1)
+		r.expiry.noteAttached(txn.Session, r.state.Zxid)
 	}
 	if res.Failed() {
 		return
@@ -107,7 +107,7 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 	case tree.OpCreateSession, tree.OpAttachSession:
 		if r.expiry != nil {
 			r.expiry.add(res.Session.ID, clock.Millis(res.Session.TimeoutMs), r.now)
-			r.expiry.attached(res.Session.ID, r.state.Zxid) // a follower that lacks this record does not know the timeout
+			r.expiry.noteAttached(res.Session.ID, r.state.Zxid) // a follower that lacks this record does not know the timeout
 		}
 		sink.SessionMoved(res.Session.ID, txn.Origin, txn.Request)
 	case tree.OpCloseSession:
@@ -124,6 +124,6 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 				r.Submit(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Origin: txn.Origin, Session: s}))
 			}
 		}
-		sink.Written(txn, res)
+		sink.OnWriteApplied(txn, res)
 	}
 }

@@ -39,7 +39,7 @@ type State struct {
 	txn     tree.Transaction
 	res     tree.Result
 
-	multiSteps int64 // see TakeMultiSteps
+	multiSteps int64 // see TakeMultiOpCount
 	unknown    error // see Err
 }
 
@@ -49,7 +49,7 @@ func NewState() *State { return &State{Tree: tree.New()} }
 // Apply applies one committed record. It returns nil for records that are not transactions. The results are
 // valid until the next call. The caller must check Err.
 func (s *State) Apply(r record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
-	return s.applyAndExport(&r, sink)
+	return s.applyInPlace(&r, sink)
 }
 
 // Err reports that Apply has met a record that only a later version understands. Without that record, this tree would
@@ -57,9 +57,9 @@ func (s *State) Apply(r record.Record, sink tree.EventSink) (*tree.Transaction, 
 // records.
 func (s *State) Err() error { return s.unknown }
 
-// applyAndExport is Apply without copying the record. It also passes the changes to the callback s.ZooKeeper, if that
+// applyInPlace is Apply without copying the record. It also passes the changes to the callback s.ZooKeeper, if that
 // is set.
-func (s *State) applyAndExport(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
+func (s *State) applyInPlace(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
 	if s.ZooKeeper == nil {
 		return s.apply(r, sink)
 	}
@@ -77,7 +77,7 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 	}
 	if !r.Zxid.Follows(s.Zxid) {
 		// Checked here first, so that the hot path does not allocate the arguments.
-		invariant.Hold(false, "record %s applied after %s", r.Zxid, s.Zxid)
+		invariant.Assert(false, "record %s applied after %s", r.Zxid, s.Zxid)
 	}
 	previous, previousChain := s.Zxid, s.Chain
 	s.Zxid = r.Zxid
@@ -101,9 +101,9 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 				return nil, nil
 			}
 		}
-		s.clients.note(s.Tree, &s.txn, &s.res)
+		s.clients.update(s.Tree, &s.txn, &s.res)
 		if s.Results != nil {
-			s.Results.Note(r.Zxid, &s.txn, &s.res)
+			s.Results.Add(r.Zxid, &s.txn, &s.res)
 		}
 		s.multiSteps += int64(len(s.res.Multi))
 		return &s.txn, &s.res
@@ -129,8 +129,8 @@ func (s *State) haltAfter(z zxid.Zxid, chain uint64, why error) {
 	s.Tree.SetLastApplied(z)
 }
 
-// TakeMultiSteps returns how many steps of multis were applied since the last call.
-func (s *State) TakeMultiSteps() int64 {
+// TakeMultiOpCount returns how many steps of multis were applied since the last call.
+func (s *State) TakeMultiOpCount() int64 {
 	steps := s.multiSteps
 	s.multiSteps = 0
 	return steps
@@ -155,7 +155,7 @@ func (s *State) applyConfig(r record.Record, sink tree.EventSink) (*tree.Transac
 	s.Config = slices.Clone(formats.Configuration(r.Body()))
 	s.ConfigZxid = r.Zxid
 	cfg, err := zab.DecodeConfiguration(s.Config)
-	invariant.Hold(err == nil, "configuration at %s: %v", s.ConfigZxid, err)
+	invariant.Assert(err == nil, "configuration at %s: %v", s.ConfigZxid, err)
 	s.txn = tree.Transaction{
 		Op:      tree.OpSetConfig,
 		Origin:  cfg.Origin,
@@ -177,14 +177,14 @@ func configText(cfg *zab.Configuration, at zxid.Zxid) []byte {
 		for _, m := range cfg.Members {
 			b = append(b, m.Line()+"\n"...)
 		}
-		b = appendVotes(b, cfg.Voters())
+		b = appendGroupsAndWeights(b, cfg.Voters())
 		b = fmt.Appendf(b, "version=%x", uint64(at))
 	}
 	return b
 }
 
-// appendVotes appends groups and weights in the format of a zoo.cfg.
-func appendVotes(b []byte, voters []quorum.Voter) []byte {
+// appendGroupsAndWeights appends groups and weights in the format of a zoo.cfg.
+func appendGroupsAndWeights(b []byte, voters []quorum.Voter) []byte {
 	slices.SortStableFunc(voters, func(a, b quorum.Voter) int { return int(a.Group) - int(b.Group) })
 	for i, v := range voters {
 		if v.Group == 0 {

@@ -19,11 +19,11 @@ func TestStateHaltsBeforeAWriteOfALaterVersion(t *testing.T) {
 	laterMode := (&wire.CreateRequest{Path: []byte("/b"), Flags: 99}).Append(nil)
 	for name, txn := range map[string][]byte{
 		"format":          laterFormat,
-		"operation":       asSuperUser(99, nil),
-		"step of a multi": asSuperUser(tree.OpMulti, wire.AppendMultiEnd(wire.AppendMultiOp(nil, 999))),
-		"step of a copy":  asSuperUser(tree.OpMirror, (&wire.MirrorRequest{Step: 99}).Append(nil)),
-		"mode":            asSuperUser(tree.OpCreate, laterMode),
-		"mode in a multi": asSuperUser(tree.OpMulti, wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpCreate), laterMode...))),
+		"operation":       superUserTxn(99, nil),
+		"step of a multi": superUserTxn(tree.OpMulti, wire.AppendMultiEnd(wire.AppendMultiOp(nil, 999))),
+		"step of a copy":  superUserTxn(tree.OpMirror, (&wire.MirrorRequest{Step: 99}).Append(nil)),
+		"mode":            superUserTxn(tree.OpCreate, laterMode),
+		"mode in a multi": superUserTxn(tree.OpMulti, wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpCreate), laterMode...))),
 	} {
 		t.Run(name, func(t *testing.T) {
 			follower := newTestFollower(t)
@@ -46,11 +46,11 @@ func TestStateHaltsBeforeAWriteOfALaterVersion(t *testing.T) {
 func TestWritesThatFailInEveryVersionDoNotHalt(t *testing.T) {
 	follower := newTestFollower(t)
 	follower.commit(
-		tree.Refuse(asSuperUser(99, nil), tree.RefusedGrowth),
-		tree.Refuse(asSuperUser(tree.OpMulti, nil), tree.RefusedTooLong),
-		asSuperUser(tree.OpReconfig, wire.AppendInt(nil, int32(wire.ErrBadArguments))),
-		asSuperUser(tree.OpAttachSession, nil),
-		asSuperUser(tree.OpCreate, []byte("cut off")),
+		tree.Refuse(superUserTxn(99, nil), tree.RefusedGrowth),
+		tree.Refuse(superUserTxn(tree.OpMulti, nil), tree.RefusedTooLong),
+		superUserTxn(tree.OpReconfig, wire.AppendInt(nil, int32(wire.ErrBadArguments))),
+		superUserTxn(tree.OpAttachSession, nil),
+		superUserTxn(tree.OpCreate, []byte("cut off")),
 		createTransaction(2, "/no/parent"),
 	)
 	require.NoError(t, follower.state.Err())

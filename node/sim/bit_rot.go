@@ -14,14 +14,14 @@ import (
 // by itself (rule replace-what-is-damaged). The simulated operators step in only if a server no longer starts.
 func (w *World) flipBits(s *server, r *rand.Rand) {
 	if r.IntN(3) == 0 {
-		w.atLeader(func(leader *server) { s = leader })
+		w.withLeader(func(leader *server) { s = leader })
 	}
-	if !s.up || !s.engine.Sealed() || s.failSyncs || !w.canLoseDirectory(s) {
+	if !s.up || !s.engine.IsLogSealed() || s.failSyncs || !w.canLoseDirectory(s) {
 		return // for example, damage to an unsealed last write would look like a torn write
 	}
 	// A power cut must not remove the seal, the mark that the log is durable. Simulated logs are rarely idle for long
 	// enough that the server syncs the seal itself, so sync it now.
-	if err := s.disk.Idle(0); s.endIfPowerFailed() || err != nil {
+	if err := s.disk.SealLog(0); s.endIfPowerFailed() || err != nil {
 		return
 	}
 	name, size := s.randomFile(r)
@@ -33,15 +33,15 @@ func (w *World) flipBits(s *server, r *rand.Rand) {
 		flips += r.IntN(3)
 	}
 	for range flips {
-		w.flip(s, name, r.Int64N(size))
+		w.flipBit(s, name, r.Int64N(size))
 	}
 	if r.IntN(3) == 0 {
 		w.crash(s, r)
 	}
 }
 
-// flip flips a bit of a running server's file.
-func (w *World) flip(s *server, name string, at int64) {
+// flipBit flips a bit of a running server's file.
+func (w *World) flipBit(s *server, name string, at int64) {
 	w.trace("server %d: byte %d of %s rots", s.id, at, name)
 	if err := s.fs.Corrupt(name, at); err != nil {
 		w.fail("corrupt: %v", err)
@@ -72,8 +72,8 @@ func (s *server) markFilesUnverified() {
 	s.fileDamage = fileDamage{run: s.run, scrubs: s.engine.Counters.Scrubs.Load(), logEnd: s.fileDamage.logEnd}
 }
 
-// checkHealed verifies the files of a damaged server, once the server has scrubbed them all and reports no more damage.
-func (w *World) checkHealed(s *server) {
+// checkDamageRepaired verifies the files of a damaged server, once the server has scrubbed them all and reports no more damage.
+func (w *World) checkDamageRepaired(s *server) {
 	if !s.damaged || !s.up {
 		return
 	}

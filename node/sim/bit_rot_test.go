@@ -34,7 +34,7 @@ func TestDamagedMinorityHeals(t *testing.T) {
 			w.crash(emptied, w.diskRand)
 			w.replaceDirectory(emptied)
 			emptied.start()
-			w.finish()
+			w.endFaultsAndCheckRecovery()
 			report(t, Result{Err: w.err, Trace: w.lines})
 			for _, s := range damaged {
 				if s.incarnation != 0 {
@@ -51,7 +51,7 @@ func (w *World) flipAll(s *server, prefix string) {
 	names, _ := s.fs.List(dir)
 	for _, name := range names {
 		if name = dir + "/" + name; strings.HasPrefix(name, prefix) && !strings.HasSuffix(name, ".tmp") {
-			w.flip(s, name, 560)
+			w.flipBit(s, name, 560)
 		}
 	}
 	if !s.damaged {

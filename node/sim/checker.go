@@ -45,9 +45,9 @@ type checker struct {
 	// long for short sessions.
 	leasesEndUntil  int64
 	inactivePeriods []inactivePeriod
-	introductions   []introduction
+	introductions   []handshakeRecord
 	configurations  []zxid.Zxid // all records with members that were ever in a log
-	rareWrites      rareWrites
+	rareWrites      targetedPowerCuts
 	drainResults    []*drainResult // of the drains that ended without a warning
 
 	cores []*zab.Core     // reused by audit
@@ -65,7 +65,7 @@ type checker struct {
 
 	mustHideFailover bool // while set, clients must not notice a change of leader
 	snapshotSentAt   int64
-	barrierBreaks    int // how many of the next barriers are interrupted; see breakBarriers
+	barrierBreaks    int // how many of the next barriers are interrupted; see interruptResendBarriers
 	barrierRandom    *rand.Rand
 
 	treeChanged bool // a test has changed one server's tree
@@ -111,7 +111,7 @@ func (ch *checker) checkPersistOps(s *server, ops []zab.PersistOp) {
 				last = entry{r.Zxid, r.Chain}
 			}
 		case zab.PersistInstall:
-			if a := s.engine.Arrived(op.Link); a != nil {
+			if a := s.engine.StagedSnapshot(op.Link); a != nil {
 				installed = entry{a.Zxid, a.Chain}
 			}
 		case zab.PersistPromise:
@@ -120,7 +120,7 @@ func (ch *checker) checkPersistOps(s *server, ops []zab.PersistOp) {
 			}
 		case zab.PersistTruncate, zab.PersistBarrier, zab.PersistMark:
 		}
-		s.history.queued(op, installed)
+		s.history.noteQueued(op, installed)
 		ch.rareWrites.maybeCutPower(s, op)
 	}
 }
@@ -222,7 +222,7 @@ func (ch *checker) checkPrimaryIntegrity(s *server, e zxid.Epoch) {
 	}
 }
 
-func (ch *checker) noteEvent(s *server, e *zab.Event) {
+func (ch *checker) checkEvent(s *server, e *zab.Event) {
 	ch.w.trace("server %d %s, %s %s", s.id, e, e.Zxid, e.Detail)
 	ch.w.network.twins.maybeReroute(s, e)
 	switch e.Kind {
@@ -294,9 +294,9 @@ func (ch *checker) checkQuorumHas(s *server, cfg *zab.Configuration, e entry) {
 // that both e and that snapshot are in the global order.
 func (ch *checker) contains(log entries, e entry) bool {
 	if len(log) > 0 && e.zxid < log[0].zxid {
-		return ch.order.holds(e) && ch.order.holds(log[0])
+		return ch.order.contains(e) && ch.order.contains(log[0])
 	}
-	return log.holds(e)
+	return log.contains(e)
 }
 
 // checkStep checks a server after each step of its event loop.
@@ -313,16 +313,16 @@ func (ch *checker) checkStep(s *server) {
 	if !s.serving() || !core.IsLeader() {
 		s.leadsSince = ch.w.sched.now
 	}
-	ch.forgetIntroductions(s)
+	ch.forgetHandshakes(s)
 	ch.checkRepaired(s)
-	ch.checkNoFalseAlarm(s)
+	ch.checkNoDigestMismatch(s)
 	ch.checkInFlight(s)
-	ch.audit(s)
+	ch.checkCoreInvariants(s)
 }
 
-// audit checks that the internal states of all cores are consistent with each other, and counts the rare situations that s
+// checkCoreInvariants checks that the internal states of all cores are consistent with each other, and counts the rare situations that s
 // has been in.
-func (ch *checker) audit(s *server) {
+func (ch *checker) checkCoreInvariants(s *server) {
 	ch.cores = ch.cores[:0]
 	for _, o := range ch.w.machines() {
 		if o.up {
@@ -384,13 +384,13 @@ func (ch *checker) checkApplied(s *server, before zxid.Zxid) {
 		ch.w.fail("server %d applied %s after %s (apply-what-is-committed)", s.id, st.Zxid, before)
 	}
 	ch.compareState(s, st)
-	ch.trackInCharge(s)
+	ch.trackActiveCluster(s)
 }
 
-// checkNoFalseAlarm checks that the servers' own comparison of their trees reports no mismatch. A report would be a
+// checkNoDigestMismatch checks that the servers' own comparison of their trees reports no mismatch. A report would be a
 // false alarm, because compareState would have found a real difference first.
-func (ch *checker) checkNoFalseAlarm(s *server) {
-	if m := s.engine.Replica().Mismatch(); m != nil && !ch.treeChanged {
+func (ch *checker) checkNoDigestMismatch(s *server) {
+	if m := s.engine.Replica().DigestMismatch(); m != nil && !ch.treeChanged {
 		ch.w.fail("server %d raises a false alarm: %s (same-record-same-state)", s.id, m)
 	}
 }
@@ -399,7 +399,7 @@ func (ch *checker) compareState(s *server, st *replica.State) {
 	if c, ok := ch.chains[st.Zxid]; !ok || c != st.Chain {
 		ch.w.fail("server %d has a different history up to %s than other servers (one-order)", s.id, st.Zxid)
 	}
-	if !ch.order.holds(entry{st.Zxid, st.Chain}) {
+	if !ch.order.contains(entry{st.Zxid, st.Chain}) {
 		ch.w.fail("server %d has applied %s, which is not committed (apply-what-is-committed)", s.id, st.Zxid)
 	}
 	ch.checkFormatOfState(s, st)

@@ -15,7 +15,7 @@ import (
 type client struct {
 	w            *World
 	n            int // its number, from 0
-	user         user
+	user         workload
 	address      string
 	home         *server   // the only server that it connects to; nil means any server
 	candidates   []*server // if home is nil, it picks a serving server from this list; nil means any server
@@ -48,16 +48,16 @@ type client struct {
 	clientModel
 }
 
-// user decides which requests a client sends. The client calls begin() at the start of each connection, and next() for
+// workload decides which requests a client sends. The client calls begin() at the start of each connection, and next() for
 // each further action.
-type user interface {
+type workload interface {
 	begin()
 	next()
 }
 
-// eventUser is a user that handles watch events itself.
-type eventUser interface {
-	event(zxid.Zxid, *wire.Reader)
+// eventWorkload is a user that handles watch events itself.
+type eventWorkload interface {
+	onWatchEvent(zxid.Zxid, *wire.Reader)
 }
 
 // reading says how fast a client reads.
@@ -88,23 +88,23 @@ type call struct {
 // sessionTimeoutMs is the usual timeout of a session.
 const sessionTimeoutMs = 4000
 
-// act does the client's next action: connect, send some requests, or drop the connection.
-func (c *client) act() {
+// doNextAction does the client's next action: connect, send some requests, or drop the connection.
+func (c *client) doNextAction() {
 	if c.w.failed() || c.stopped {
 		return
 	}
-	c.w.sched.after(int64(c.w.clientRand.IntN(int(c.pauseUsMax()))), c.act)
+	c.w.sched.after(int64(c.w.clientRand.IntN(int(c.pauseUsMax()))), c.doNextAction)
 	switch {
 	case c.conn == nil:
 		c.connect()
 	case len(c.calls) > 0 && c.w.sched.now-c.waitsSince() > c.replyTimeoutUs():
-		if c.conn.s.mustAnswer() && !c.sidecar.searches() {
+		if c.conn.s.mustAnswer() && !c.sidecar.isLookingForServer() {
 			c.w.fail("client %d has waited for server %d to answer a %s since %.3f s, although nothing is broken", c.n,
 				c.conn.s.id, c.calls[0].kind, float64(c.calls[0].sentAt)/1e6)
 		}
 		c.disconnect()
 	case !c.hasSession:
-	case c.w.clientsIdle && c.user == user(c):
+	case c.w.clientsIdle && c.user == workload(c):
 	case c.w.faulty && c != c.w.sessionHolder && c.w.clientRand.IntN(c.w.params.disconnectEvery) == 0:
 		c.disconnect()
 	case len(c.calls) < c.w.params.pipeline:
@@ -195,7 +195,7 @@ func (c *client) connect() {
 		ReadOnly:     c.address == operatorAddress,
 	}
 	if c.hasSidecar {
-		c.offer(req)
+		c.connectThroughSidecar(req)
 	} else {
 		sock.write(wire.EndFrame(req.Append(wire.BeginFrame(nil)), 0))
 	}
@@ -231,12 +231,12 @@ func (c *client) checkDisconnect(sock *socket) {
 	}
 }
 
-// leaseMayEnd reports whether the limits in docs/design/connections.md allow the server to close this connection now. The
+// sessionLeaseMayHaveExpired reports whether the limits in docs/design/connections.md allow the server to close this connection now. The
 // lease is the time for which the server knows that the leader will not expire the session. Two thirds of the lease
 // must be used up, and there must be a reason why the leader has not renewed it: the leader is broken or has only just
 // been replaced, this server still follows a broken leader, the network is too slow for so short a session, or the
 // client itself has stayed silent for too long.
-func (sock *socket) leaseMayEnd() bool {
+func (sock *socket) sessionLeaseMayHaveExpired() bool {
 	w, timeoutUs := sock.c.w, int64(sock.c.timeoutMs)*1000
 	start := sock.conn.LeaseStart()
 	if start == 0 || (sock.s.Now()-start).Microseconds() < timeoutUs*2/3 {
@@ -275,16 +275,16 @@ func (c *client) onBytes(sock *socket, b []byte) {
 		} else {
 			c.onReply(&r)
 		}
-		if c.conn == sock && c.breaksAfterFrame() {
+		if c.conn == sock && c.shouldDropConnectionNow() {
 			c.disconnect()
 		}
 	}
 }
 
-// breaksAfterFrame decides whether the connection breaks now. That is likely while the client renews its watches.
-func (c *client) breaksAfterFrame() bool {
-	_, isListener := c.user.(*listener)
-	if !c.w.faulty || c.user != user(c) && !isListener {
+// shouldDropConnectionNow decides whether the connection breaks now. That is likely while the client renews its watches.
+func (c *client) shouldDropConnectionNow() bool {
+	_, isListener := c.user.(*watchWorkload)
+	if !c.w.faulty || c.user != workload(c) && !isListener {
 		return false
 	}
 	if len(c.calls) > 0 && c.calls[0].kind == renewal {
@@ -347,12 +347,12 @@ func (c *client) write(b []byte) {
 func (c *client) onReply(r *wire.Reader) {
 	var h wire.ReplyHeader
 	h.Decode(r)
-	if u, ok := c.user.(eventUser); ok && h.Xid == wire.XidEvent {
-		u.event(zxid.Zxid(h.Zxid), r)
+	if u, ok := c.user.(eventWorkload); ok && h.Xid == wire.XidEvent {
+		u.onWatchEvent(zxid.Zxid(h.Zxid), r)
 		return
 	}
 	if h.Xid == wire.XidEvent {
-		c.event(r)
+		c.onWatchEvent(r)
 		return
 	}
 	if len(c.calls) == 0 || c.calls[0].xid != h.Xid {
@@ -379,23 +379,23 @@ func (c *client) onReply(r *wire.Reader) {
 		body := *r
 		c.sidecar.checkReply(&req, h, body.Rest())
 	}
-	if l, isListener := c.user.(*listener); isListener {
-		l.replied(z, &req)
+	if l, isListener := c.user.(*watchWorkload); isListener {
+		l.checkReplyZxid(z, &req)
 	}
 	if req.xid != wire.XidPing { // as in the Java client, the reply to a ping does not update lastZxid
 		c.lastZxid = z
 	}
-	c.noteExchange(&req)
+	c.checkSessionAfterReply(&req)
 	if h.Err == wire.ErrThrottledOp && c.w.params.throttle.RefuseWait > 0 {
-		c.throttled(&req)
+		c.onThrottled(&req)
 	} else if req.onReply != nil {
 		req.onReply(&req, h, r)
 	}
 }
 
-// throttled handles a request that had waited too long, and that the server has therefore refused. Like the Java
+// onThrottled handles a request that had waited too long, and that the server has therefore refused. Like the Java
 // client, this client does not notice if the refused request was the renewal of a watch.
-func (c *client) throttled(req *call) {
+func (c *client) onThrottled(req *call) {
 	switch req.kind {
 	case "lock", "release":
 		c.lock.busy = false

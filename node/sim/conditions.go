@@ -12,20 +12,20 @@ import (
 type conditions struct {
 	oneWayUs map[direction]int64
 	mbit     map[direction]int64 // the bandwidth in Mbit/s; 0 means no limit
-	syncUs   []int64             // how long a sync takes at most, for each server
+	fsyncUs  []int64             // how long an fsync takes at most, for each server
 }
 
 const (
 	roundTripUsMax = 500_000
-	syncUsMax      = 1_000_000
+	fsyncUsMax     = 1_000_000
 	mbitMin        = 8
 )
 
-// chooseConditions chooses the run's limits for latency, bandwidth and sync time. Within these limits, it then chooses
+// chooseConditions chooses the run's limits for latency, bandwidth and fsync time. Within these limits, it then chooses
 // a value for each pair of servers and for each disk.
 func (w *World) chooseConditions(r *rand.Rand) {
 	roundTrip := []int64{2_000, 30_000, 200_000, roundTripUsMax}[r.IntN(4)]
-	sync := []int64{0, 0, 50_000, syncUsMax}[r.IntN(4)]
+	sync := []int64{0, 0, 50_000, fsyncUsMax}[r.IntN(4)]
 	mbit := []int64{0, mbitMin, mbitMin, 100}[r.IntN(4)]
 	uniform := r.IntN(2) == 0
 	upTo := func(limit int64) int64 {
@@ -36,7 +36,7 @@ func (w *World) chooseConditions(r *rand.Rand) {
 	}
 	c := conditions{oneWayUs: make(map[direction]int64), mbit: make(map[direction]int64)}
 	for i, a := range w.servers {
-		c.syncUs = append(c.syncUs, upTo(sync))
+		c.fsyncUs = append(c.fsyncUs, upTo(sync))
 		for _, b := range w.servers[:i] {
 			oneWay, bandwidth := upTo(roundTrip)/2, mbit*(4-upTo(3))
 			for _, d := range []direction{{a.id, b.id}, {b.id, a.id}} {
@@ -48,9 +48,9 @@ func (w *World) chooseConditions(r *rand.Rand) {
 	w.trace("round trips up to %d ms, at least %d Mbit/s, syncs up to %d ms, alike: %t", roundTrip/1000, mbit, sync/1000, uniform)
 }
 
-// syncDelay returns how many microseconds a permanently slow disk adds to one step of the log writer.
-func (s *server) syncDelay() int64 {
-	if limit := s.w.conditions.syncUs; limit != nil {
+// fsyncDelay returns how many microseconds a permanently slow disk adds to one step of the log writer.
+func (s *server) fsyncDelay() int64 {
+	if limit := s.w.conditions.fsyncUs; limit != nil {
 		return limit[s.id-1] - s.w.diskRand.Int64N(limit[s.id-1]/2+1)
 	}
 	return 0
@@ -96,7 +96,7 @@ func (n *network) transmit(from *server, l *simLink, size int64) int64 {
 	for at := start + arrivingEveryUs; at < *busy; at += arrivingEveryUs {
 		n.w.sched.after(at-now+n.w.conditions.oneWayUs[d], func() {
 			if to.up && to.run == run && !l.closed && !l.blackholed {
-				to.engine.Messages(l.id, []*zab.Message{{Kind: zab.Arriving}})
+				to.engine.OnMessages(l.id, []*zab.Message{{Kind: zab.Arriving}})
 			}
 		})
 	}

@@ -18,10 +18,10 @@ import (
 // copyHost is the prefix of the host names of copies.
 const copyHost = "copy"
 
-// startStaging copies the disk of one member, or of all. The copies get a node table with other addresses for all
+// startClusterOnCopiedDisks copies the disk of one member, or of all. The copies get a node table with other addresses for all
 // members, and start at once or some seconds apart. In some runs they behave like Kubernetes pods, or have anyHost in
 // their own rows of the table.
-func (w *World) startStaging(chosen *server, r *rand.Rand) {
+func (w *World) startClusterOnCopiedDisks(chosen *server, r *rand.Rand) {
 	cfg := w.newestMembers()
 	if cfg == nil || len(cfg.Members) < 2 || len(w.copies) > 0 {
 		return
@@ -44,8 +44,8 @@ func (w *World) startStaging(chosen *server, r *rand.Rand) {
 		if haveAnyHost {
 			c.table = staging.withHost(c.id, anyHost)
 		}
-		w.sched.after(r.Int64N(apartUs), c.startCopy)
-		w.sched.after(apartUs+r.Int64N(20_000_000), c.endCopy)
+		w.sched.after(r.Int64N(apartUs), c.startDiskClone)
+		w.sched.after(apartUs+r.Int64N(20_000_000), c.endDiskClone)
 	}
 }
 
@@ -78,37 +78,37 @@ func (w *World) copyDisk(original *server, t table, r *rand.Rand) *server {
 	return c
 }
 
-// startCopy starts a copy, unless it was ended before.
-func (s *server) startCopy() {
+// startDiskClone starts a copy, unless it was ended before.
+func (s *server) startDiskClone() {
 	if !s.gone {
 		s.w.trace("a copy of server %d starts", s.id)
 		s.start()
 	}
 }
 
-// endCopy ends a copy for good.
-func (s *server) endCopy() {
+// endDiskClone ends a copy for good.
+func (s *server) endDiskClone() {
 	if s.gone {
 		return
 	}
 	s.gone = true
 	s.stop()
-	s.w.network.crashed(s)
+	s.w.network.onCrash(s)
 	s.w.copies = slices.DeleteFunc(s.w.copies, func(c *server) bool { return c == s })
 }
 
-// copyFailed ends a copy that cannot go on. If the cluster has refused the copy, the error must say how to make a
+// onDiskCloneFailed ends a copy that cannot go on. If the cluster has refused the copy, the error must say how to make a
 // staging cluster.
-func (s *server) copyFailed(err error) {
+func (s *server) onDiskCloneFailed(err error) {
 	s.w.trace("the copy of server %d ends: %v", s.id, err)
 	if errors.Is(err, datadir.ErrRefused) && !strings.Contains(err.Error(), "staging") {
 		s.w.fail("the copy of server %d does not say what to do instead: %v", s.id, err)
 	}
-	s.endCopy()
+	s.endDiskClone()
 }
 
-// copyAt returns the copy that has this server number, or nil if there is none.
-func (w *World) copyAt(id zxid.ServerID) *server {
+// diskCloneOf returns the copy that has this server number, or nil if there is none.
+func (w *World) diskCloneOf(id zxid.ServerID) *server {
 	for _, c := range w.copies {
 		if c.id == id {
 			return c
@@ -138,13 +138,13 @@ func (w *World) maybeStartClone(r *rand.Rand) {
 		return
 	}
 	for _, s := range w.servers {
-		if s != original && !s.transport.Hears(original.id) {
+		if s != original && !s.transport.IsConnected(original.id) {
 			return
 		}
 	}
 	clone := w.copyDisk(original, original.table, r)
 	clone.joins = original.joins
-	clone.startCopy()
+	clone.startDiskClone()
 	w.run(1_000_000)
-	clone.endCopy()
+	clone.endDiskClone()
 }

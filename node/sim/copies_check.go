@@ -11,9 +11,9 @@ import (
 // A voter whose disk is rolled back to an older copy breaks the assumptions of all other checks, so no run does that.
 // Instead, the checker asks every server once a second whether it would accept such a voter.
 
-// votingDirectory returns the data directory that, according to s, holds the vote of the member with the given number.
+// votingIncarnation returns the data directory that, according to s, holds the vote of the member with the given number.
 // It returns zero if there is none, or if the members are changing.
-func (s *server) votingDirectory(id zxid.ServerID) zab.Incarnation {
+func (s *server) votingIncarnation(id zxid.ServerID) zab.Incarnation {
 	if len(s.inForce) != 1 {
 		return zab.Incarnation{}
 	}
@@ -26,7 +26,7 @@ func (s *server) votingDirectory(id zxid.ServerID) zab.Incarnation {
 // noteProgress records what an election message says about its sender's disk.
 func (s *server) noteProgress(from *server, last zxid.Zxid) {
 	inc := zab.Incarnation(from.identity())
-	if s.votingDirectory(from.id) == inc && !from.isCopy {
+	if s.votingIncarnation(from.id) == inc && !from.isCopy {
 		s.progressOf[inc] = max(s.progressOf[inc], last)
 	} else {
 		delete(s.progressOf, inc)
@@ -41,7 +41,7 @@ func (ch *checker) checkOlderCopiesRefused() {
 			if !s.up || s.isStalled(eventLoop) || voter.disk == nil {
 				continue
 			}
-			inc := s.votingDirectory(voter.id)
+			inc := s.votingIncarnation(voter.id)
 			reported := s.progressOf[inc]
 			if reported <= 1 {
 				continue
@@ -50,8 +50,8 @@ func (ch *checker) checkOlderCopiesRefused() {
 			h.Cluster = s.inForce[0].Cluster
 			h.Incarnation = inc
 			h.Progress = reported - 1
-			h.Boot = roster.RunNumber(math.MaxInt32, 0)
-			if _, err := s.engine.Greet(&h); err == nil {
+			h.Boot = roster.NewRunID(math.MaxInt32, 0)
+			if _, err := s.engine.CheckHello(&h); err == nil {
 				ch.w.fail("server %d accepts a copy of server %d that lacks %s (copies-do-not-vote)", s.id, voter.id, reported)
 			}
 		}

@@ -41,7 +41,7 @@ func TestCopiesBecomeASeparateCluster(t *testing.T) {
 	for _, w := range []*World{quietServers(1), threeServers(2)} {
 		staging := w.stagingTable(w.servers, w.servers...)
 		for _, s := range w.servers {
-			w.copyDisk(s, staging, w.randomStream(84)).startCopy()
+			w.copyDisk(s, staging, w.randomStream(84)).startDiskClone()
 			w.run(1_000_000)
 		}
 		require.Len(t, w.copies, 3)
@@ -59,7 +59,7 @@ func TestOriginalsStartBesideAStagingCluster(t *testing.T) {
 		w.shutDown(s)
 	}
 	for _, s := range w.servers[:2] {
-		w.copyDisk(s, staging, w.randomStream(84)).startCopy()
+		w.copyDisk(s, staging, w.randomStream(84)).startDiskClone()
 	}
 	w.await(t, "the copies serve", w.copies[0].serving)
 	for _, s := range slices.Backward(w.servers) {
@@ -77,10 +77,10 @@ func TestCopiedPodDoesNotReplaceItsOriginal(t *testing.T) {
 	w.shutDown(original)
 	c := w.copyDisk(original, w.stagingTable(w.servers, w.servers...), w.randomStream(84))
 	c.isPod = true
-	c.startCopy()
+	c.startDiskClone()
 	w.run(7_000_000)
 	require.NoError(t, w.err)
-	require.Contains(t, c.engine.Why(), "zabkeeper node replace")
+	require.Contains(t, c.engine.RoleReason(), "zabkeeper node replace")
 	original.start()
 	w.await(t, "all servers serve", w.allServe)
 }
@@ -92,7 +92,7 @@ func TestCopyThatCallsDoesNotReplaceItsOriginal(t *testing.T) {
 	original := w.aFollower()
 	w.shutDown(original)
 	c := w.copyDisk(original, w.stagingTable(w.servers, w.servers...), w.randomStream(84))
-	c.startCopy()
+	c.startDiskClone()
 	w.run(1_000_000)
 	for _, s := range w.servers {
 		if s != original {
@@ -148,7 +148,7 @@ func TestMembersFindAServerInTheirFiles(t *testing.T) {
 func TestCloneDoesNotDisplaceItsOriginal(t *testing.T) {
 	t.Parallel()
 	w := quietServers(5)
-	w.copyDisk(w.servers[0], w.servers[0].table, w.randomStream(84)).startCopy()
+	w.copyDisk(w.servers[0], w.servers[0].table, w.randomStream(84)).startDiskClone()
 	w.run(2_000_000)
 	w.restartInTurn(t)
 }
@@ -188,7 +188,7 @@ func TestOldHostDoesNotDisplaceAMovedServer(t *testing.T) {
 	w.await(t, "the moved server gets ahead", func() bool { return moved.state.Applied() > movedAt+5 })
 	w.run(1_000_000) // for its heartbeats
 
-	oldHost.startCopy()
+	oldHost.startDiskClone()
 	w.await(t, "the old host stops", func() bool { return oldHost.gone })
 	require.False(t, oldHost.canStart())
 	w.await(t, "all servers serve", w.allServe)

@@ -91,7 +91,7 @@ func (u *scripted) next() {
 	}
 }
 
-func (*scripted) event(zxid.Zxid, *wire.Reader) {}
+func (*scripted) onWatchEvent(zxid.Zxid, *wire.Reader) {}
 
 // startScripted adds a client of s that never gives up.
 func (w *World) startScripted(s *server, script func(*client)) *client {

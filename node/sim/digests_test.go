@@ -60,11 +60,11 @@ func TestDifferentTreesAreNoticed(t *testing.T) {
 			report(t, Result{Err: w.err, Trace: w.lines})
 			for _, s := range w.servers {
 				require.True(t, s.serving())
-				require.Empty(t, s.engine.Trouble())
+				require.Empty(t, s.engine.HealthProblem())
 				require.Equal(t, s == odd, s.engine.DigestMismatches() > 0)
-				require.Equal(t, s == odd, len(s.engine.Observations()) > 0)
+				require.Equal(t, s == odd, len(s.engine.Problems()) > 0)
 			}
-			found := odd.engine.Observations()[0]
+			found := odd.engine.Problems()[0]
 			require.Equal(t, diagnosis.TreesDiffer, found.Code)
 			require.Contains(t, found.Evidence, fmt.Sprintf("server %d differs from the majority", odd.id))
 		})
@@ -76,11 +76,11 @@ func TestMismatchEndsWhenTheTreesAgree(t *testing.T) {
 	set := []tree.Transaction{{Op: tree.OpSetData, Body: (&wire.SetDataRequest{Path: []byte("/"), Version: -1}).Append(nil)}}
 	w.servers[0].changeTree(t, set)
 	w.run(6_000_000)
-	require.NotEmpty(t, w.servers[0].engine.Observations())
+	require.NotEmpty(t, w.servers[0].engine.Problems())
 	for _, s := range w.servers[1:] {
 		s.changeTree(t, set)
 	}
 	w.run(16_000_000)
 	report(t, Result{Err: w.err, Trace: w.lines})
-	require.Empty(t, w.servers[0].engine.Observations())
+	require.Empty(t, w.servers[0].engine.Problems())
 }

@@ -35,8 +35,8 @@ func (e entries) at(z zxid.Zxid) (entry, bool) {
 	return entry{}, false
 }
 
-// holds reports whether these entries contain the given record, with the same history before it.
-func (e entries) holds(want entry) bool {
+// contains reports whether these entries contain the given record, with the same history before it.
+func (e entries) contains(want entry) bool {
 	have, ok := e.at(want.zxid)
 	return ok && have.chain == want.chain
 }
@@ -59,8 +59,8 @@ type diskHistory struct {
 	configurations []zxid.Zxid
 }
 
-// queued records an operation that was passed to the log writer.
-func (l *diskHistory) queued(op *zab.PersistOp, installed entry) {
+// noteQueued records an operation that was passed to the log writer.
+func (l *diskHistory) noteQueued(op *zab.PersistOp, installed entry) {
 	l.queue = append(l.queue, *op)
 	l.written = applyOp(l.written, op, installed)
 	if op.Kind == zab.PersistTruncate || op.Kind == zab.PersistInstall {
@@ -90,7 +90,7 @@ func applyOp(e entries, op *zab.PersistOp, installed entry) entries {
 	case zab.PersistTruncate:
 		e = slices.Clip(e.through(op.Zxid))
 	case zab.PersistInstall:
-		if !e.holds(installed) {
+		if !e.contains(installed) {
 			e = append(entries{}, installed)
 		}
 		e = slices.Clip(e.through(op.Zxid))
@@ -128,11 +128,11 @@ func (l *diskHistory) truncationPoint() (lowest zxid.Zxid, found bool) {
 	return lowest, found
 }
 
-// restarted resets the history to what a server found on its disk when it started: the applied state
+// resetAfterRestart resets the history to what a server found on its disk when it started: the applied state
 // and the tail of the log.
-func (l *diskHistory) restarted(applied entry, rec *zab.Recovered) {
+func (l *diskHistory) resetAfterRestart(applied entry, rec *zab.Recovered) {
 	kept := l.written.through(applied.zxid)
-	if !kept.holds(applied) {
+	if !kept.contains(applied) {
 		kept = kept[:0]
 		if applied.zxid != 0 {
 			kept = entries{applied}

@@ -22,9 +22,9 @@ type powerCut struct {
 // cutPower makes the power fail at the server's n-th write to its disk from now.
 func (s *server) cutPower(n int, r *rand.Rand) { s.power = powerCut{armed: true, after: n, r: r} }
 
-// rareWrites aims power cuts at the rare kinds of disk work: promises, truncations, snapshots from a leader, and
+// targetedPowerCuts aims power cuts at the rare kinds of disk work: promises, truncations, snapshots from a leader, and
 // membership changes.
-type rareWrites struct {
+type targetedPowerCuts struct {
 	remaining int // how many of the next such writes get a power cut
 	r         *rand.Rand
 }
@@ -32,15 +32,15 @@ type rareWrites struct {
 // crashAtRareWrites causes a change of leader or of members, and cuts the power of servers while they store the
 // resulting promises, truncations and records.
 func (w *World) crashAtRareWrites(s *server, r *rand.Rand) {
-	w.check.rareWrites = rareWrites{remaining: 1 + r.IntN(3), r: r}
+	w.check.rareWrites = targetedPowerCuts{remaining: 1 + r.IntN(3), r: r}
 	if r.IntN(2) == 0 {
-		w.atLeader(func(leader *server) { w.reconfigure(leader, r) })
+		w.withLeader(func(leader *server) { w.reconfigure(leader, r) })
 	} else {
-		w.interrupt(s, r)
+		w.interruptLeaderLink(s, r)
 	}
 }
 
-func (t *rareWrites) maybeCutPower(s *server, op *zab.PersistOp) {
+func (t *targetedPowerCuts) maybeCutPower(s *server, op *zab.PersistOp) {
 	if t.remaining == 0 || !s.w.faulty || s.power.armed {
 		return
 	}
@@ -64,7 +64,7 @@ func (t *rareWrites) maybeCutPower(s *server, op *zab.PersistOp) {
 
 // diskFaultHook decides whether an operation on the disk fails.
 func (s *server) diskFaultHook(op vfs.Op, name string) error {
-	s.checkLoopIsFree(name)
+	s.checkNoIOOnEventLoop(name)
 	if s.power.happened {
 		return vfs.ErrPowerCut
 	}
@@ -72,9 +72,9 @@ func (s *server) diskFaultHook(op vfs.Op, name string) error {
 		return errLogEndLost
 	}
 	if op == vfs.OpRemove {
-		s.noteRemoval(name)
+		s.beforeFileRemoval(name)
 	}
-	if s.power.armed && op.Changes() {
+	if s.power.armed && op.ModifiesDisk() {
 		s.power.after--
 		if s.power.after <= 0 {
 			s.w.trace("server %d: the power fails at operation %d on %s", s.id, op, name)
@@ -87,7 +87,7 @@ func (s *server) diskFaultHook(op vfs.Op, name string) error {
 		s.w.trace("server %d: the disk fails to sync %s", s.id, name)
 		return syscall.EIO
 	}
-	if s.descriptors > 0 && op.Opens() && len(s.sockets) >= s.descriptors {
+	if s.descriptors > 0 && op.OpensFile() && len(s.sockets) >= s.descriptors {
 		if s.up {
 			s.markFilesUnverified()
 		}
@@ -96,9 +96,9 @@ func (s *server) diskFaultHook(op vfs.Op, name string) error {
 	return nil
 }
 
-// checkLoopIsFree is called in every file operation. It checks that the operation does not block the event loop, either
+// checkNoIOOnEventLoop is called in every file operation. It checks that the operation does not block the event loop, either
 // directly or by holding the state's lock.
-func (s *server) checkLoopIsFree(name string) {
+func (s *server) checkNoIOOnEventLoop(name string) {
 	switch {
 	case !s.up || !s.loop.alive():
 	case s.loop.running:
@@ -115,11 +115,11 @@ func (s *server) endIfPowerFailed() bool {
 	if !s.power.happened {
 		return false
 	}
-	s.dieInWrite()
+	s.crashDuringWrite()
 	return true
 }
 
-func (s *server) dieInWrite() {
+func (s *server) crashDuringWrite() {
 	r := s.power.r
 	s.power = powerCut{}
 	if s.up {

@@ -20,7 +20,7 @@ func (w *World) terminate(s *server, r *rand.Rand) {
 	case 0:
 		chosen = w.servers
 	case 1, 2, 3:
-		w.atLeader(func(leader *server) { chosen[0] = leader })
+		w.withLeader(func(leader *server) { chosen[0] = leader })
 	}
 	for _, s := range chosen {
 		if s.up {
@@ -63,9 +63,9 @@ type drainedConn struct {
 	answered zxid.Zxid
 }
 
-func (h recordingClients) TurnAway() (disconnectClients func() (left, inDoubt int)) {
+func (h recordingClients) StopAccepting() (disconnectClients func() (left, inDoubt int)) {
 	h.s.drainResult = &drainResult{server: h.s.id, drainedConns: make(map[uint64]drainedConn)}
-	return h.Service.TurnAway()
+	return h.Service.StopAccepting()
 }
 
 // noteWarning is a hook that gets the warnings in the server's log.
@@ -99,7 +99,7 @@ func (w *World) requireCleanDrain(r *rand.Rand) {
 		s = w.clients[i].conn.s
 	}
 	if r.IntN(2) == 0 {
-		w.atLeader(func(leader *server) { s = leader })
+		w.withLeader(func(leader *server) { s = leader })
 	}
 	if w.err != nil || w.mode == Liveness || !s.serving() || !s.mustKeepClients() {
 		return
@@ -134,14 +134,14 @@ func (w *World) requireCleanDrain(r *rand.Rand) {
 		}
 	}
 	w.faultFree = false
-	w.heal()
+	w.endFaults()
 	if w.err != nil {
 		return
 	}
 	w.check.noteDrained(s)
 	s.stop()
 	s.fs.Kill()
-	w.network.crashed(s)
+	w.network.onCrash(s)
 	w.awaitServing(w.servers, r)
 }
 

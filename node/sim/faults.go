@@ -18,7 +18,7 @@ var faults = []struct {
 	{"crash", (*World).crash},
 	{"kill", (*World).kill},
 	{"crash leader", func(w *World, _ *server, r *rand.Rand) {
-		w.atLeader(func(s *server) { w.crash(s, r) })
+		w.withLeader(func(s *server) { w.crash(s, r) })
 	}},
 	{"crash all", func(w *World, _ *server, r *rand.Rand) {
 		if r.IntN(3) == 0 {
@@ -34,13 +34,13 @@ var faults = []struct {
 	}},
 	{"pause", func(w *World, s *server, r *rand.Rand) { s.pause(w.sched.now + r.Int64N(5_000_000)) }},
 	{"pause leader", func(w *World, _ *server, r *rand.Rand) {
-		w.atLeader(func(s *server) { s.pause(w.sched.now + r.Int64N(8_000_000)) })
+		w.withLeader(func(s *server) { s.pause(w.sched.now + r.Int64N(8_000_000)) })
 	}},
 	{"partition", func(w *World, _ *server, r *rand.Rand) { w.network.partition(r) }},
-	{"heal", func(w *World, _ *server, _ *rand.Rand) { w.heal() }},
-	{"reset", func(w *World, _ *server, r *rand.Rand) { w.network.breakOne(r, 0) }},
-	{"half-open", func(w *World, _ *server, r *rand.Rand) { w.network.breakOne(r, r.Int64N(10_000_000)) }},
-	{"lost records", func(w *World, _ *server, r *rand.Rand) { w.network.loseOne(r) }},
+	{"heal", func(w *World, _ *server, _ *rand.Rand) { w.endFaults() }},
+	{"reset", func(w *World, _ *server, r *rand.Rand) { w.network.breakRandomLink(r, 0) }},
+	{"half-open", func(w *World, _ *server, r *rand.Rand) { w.network.breakRandomLink(r, r.Int64N(10_000_000)) }},
+	{"lost records", func(w *World, _ *server, r *rand.Rand) { w.network.dropRecordsOnRandomLink(r) }},
 	{"clog", func(w *World, s *server, r *rand.Rand) {
 		to := w.servers[r.IntN(len(w.servers))]
 		w.network.clogged[direction{s.id, to.id}] = w.sched.now + r.Int64N(5_000_000)
@@ -56,7 +56,7 @@ var faults = []struct {
 	}},
 	{"failed sync", func(_ *World, s *server, _ *rand.Rand) { s.failSyncs = true }},
 	{"full disk", func(w *World, s *server, r *rand.Rand) {
-		s.fs.SetCapacity(s.fs.Used() + r.Int64N(16<<10))
+		s.fs.SetCapacity(s.fs.UsedBytes() + r.Int64N(16<<10))
 		w.sched.after(1_000_000+r.Int64N(8_000_000), func() { s.fs.SetCapacity(1 << 40) })
 	}},
 	{"no descriptors", func(w *World, s *server, r *rand.Rand) {
@@ -64,30 +64,30 @@ var faults = []struct {
 		w.sched.after(1_000_000+r.Int64N(8_000_000), func() { s.descriptors = 0 })
 	}},
 	{"rot", (*World).flipBits},
-	{"wipe", (*World).wipe},
+	{"wipe", (*World).wipeDataDir},
 	{"swapped directories", func(w *World, s *server, r *rand.Rand) {
 		w.swapDirectories(s, w.servers[r.IntN(len(w.servers))], r)
 	}},
 	{"clock", func(_ *World, s *server, r *rand.Rand) { s.wallOffset += r.Int64N(7_200_000) - 3_600_000 }},
 	{"members", (*World).reconfigure},
 	{"hand over", func(_ *World, s *server, _ *rand.Rand) {
-		s.operate(func(r *replica.Replica) { r.HandOver(0) })
+		s.runInLoop(func(r *replica.Replica) { r.TransferLeadership(0) })
 	}},
 	{"call election", func(_ *World, s *server, _ *rand.Rand) {
-		s.operate(func(r *replica.Replica) { r.CallElection() })
+		s.runInLoop(func(r *replica.Replica) { r.CallElection() })
 	}},
-	{"break at barriers", (*World).breakBarriers},
-	{"renewal beside a leader", (*World).renewDuringOtherLeader},
+	{"break at barriers", (*World).interruptResendBarriers},
+	{"renewal beside a leader", (*World).renewEpochWhileOtherLeads},
 	{editsTables, (*World).editTables},
-	{outsiders, (*World).startOutsiders},
+	{outsiders, (*World).startServersOfOtherCluster},
 	{drains, (*World).terminate},
 	{stalledWorker, (*World).stallWorker},
 	{stalledLoop, (*World).stallLoop},
-	{heldUpLink, (*World).holdUpLink},
-	{secondMachine, (*World).replaceRunning},
+	{heldUpLink, (*World).delayLink},
+	{secondMachine, (*World).replaceRunningVoter},
 	{lostFiles, (*World).loseFiles},
 	{turningPoint, (*World).crashAtRareWrites},
-	{copiedDisks, (*World).startStaging},
+	{copiedDisks, (*World).startClusterOnCopiedDisks},
 	{cutOffSidecars, (*World).cutOffSidecar},
 	{fillingDisk, (*World).fillDisk},
 }
@@ -111,17 +111,17 @@ const (
 var plannedSeparately = []string{editsTables, outsiders, drains, stalledWorker, stalledLoop, heldUpLink, secondMachine, lostFiles, turningPoint,
 	copiedDisks, cutOffSidecars, fillingDisk}
 
-// atLeader calls do with a server that leads, if there is one.
-func (w *World) atLeader(do func(s *server)) {
+// withLeader calls do with a server that leads, if there is one.
+func (w *World) withLeader(do func(s *server)) {
 	i := slices.IndexFunc(w.servers, func(s *server) bool { return s.serving() && s.core().IsLeader() })
 	if i >= 0 {
 		do(w.servers[i])
 	}
 }
 
-// heal ends these ongoing faults: partitions, message loss, stalls, slow, frozen and full disks, and a lack of file
+// endFaults ends these ongoing faults: partitions, message loss, stalls, slow, frozen and full disks, and a lack of file
 // descriptors.
-func (w *World) heal() {
+func (w *World) endFaults() {
 	w.network.heal()
 	w.network.lossPct, w.network.delayMax = 0, 1000
 	for _, s := range w.servers {
@@ -145,7 +145,7 @@ func (w *World) crash(s *server, r *rand.Rand) {
 	w.trace("server %d crashes", s.id)
 	s.stop()
 	s.fs = s.fs.Crash(r)
-	w.network.crashed(s)
+	w.network.onCrash(s)
 	w.restartLater(s, r.Int64N(3_000_000))
 }
 
@@ -159,7 +159,7 @@ func (w *World) kill(s *server, r *rand.Rand) {
 	w.trace("server %d is killed", s.id)
 	s.stop()
 	s.fs.Kill()
-	w.network.crashed(s)
+	w.network.onCrash(s)
 	back := r.Int64N(1_000_000)
 	w.restartLater(s, back)
 	if r.IntN(2) == 0 {
@@ -217,8 +217,8 @@ func (w *World) canLoseDirectory(s *server) bool {
 	return len(w.servers) > 1
 }
 
-// wipe empties a data directory, as if the disk was replaced.
-func (w *World) wipe(s *server, r *rand.Rand) {
+// wipeDataDir empties a data directory, as if the disk was replaced.
+func (w *World) wipeDataDir(s *server, r *rand.Rand) {
 	if !w.canLoseDirectory(s) {
 		return
 	}

@@ -17,7 +17,7 @@ type formatSwitch struct {
 	random   *rand.Rand
 	outdated map[*server]bool // these servers report no format, like earlier releases
 	records  []entry          // all records that would turn the format on, committed or not
-	rounds   int              // the number of rounds that keeperUser has completed
+	rounds   int              // the number of rounds that clickHouseWorkload has completed
 }
 
 // maybeSwitchFormat starts a formatSwitch and a client that sends ClickHouse Keeper's writes, in a third of the random
@@ -33,11 +33,11 @@ func (w *World) maybeSwitchFormat() {
 		w.format.outdated[s] = true
 		w.sched.after(r.Int64N(w.params.faultyUs/2+1), func() { w.upgrade(s) })
 	}
-	w.sched.after(r.Int64N(w.params.faultyUs/3+1), w.askForFormat)
+	w.sched.after(r.Int64N(w.params.faultyUs/3+1), w.requestFormatUpgrade)
 
 	c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
 	c.timeoutMs = patientTimeoutMs
-	c.user = &keeperUser{c: c}
+	c.user = &clickHouseWorkload{c: c}
 	w.others = append(w.others, c)
 }
 
@@ -48,14 +48,14 @@ func (w *World) upgrade(s *server) {
 	}
 }
 
-// askForFormat asks a random server for format 3, and repeats that until the format is on. Sometimes it changes the
+// requestFormatUpgrade asks a random server for format 3, and repeats that until the format is on. Sometimes it changes the
 // members at the same time, or cuts the leader's power while the record is in flight.
-func (w *World) askForFormat() {
+func (w *World) requestFormatUpgrade() {
 	r := w.format.random
 	if !w.faulty || w.check.hasFormat3(w.check.committed.zxid) {
 		return
 	}
-	w.sched.after(r.Int64N(1_000_000), w.askForFormat)
+	w.sched.after(r.Int64N(1_000_000), w.requestFormatUpgrade)
 	s := w.servers[r.IntN(len(w.servers))]
 	if !s.serving() {
 		return
@@ -66,16 +66,16 @@ func (w *World) askForFormat() {
 	case 1:
 		w.sched.after(r.Int64N(5_000), func() {
 			if w.faulty {
-				w.atLeader(func(leader *server) { w.crash(leader, r) })
+				w.withLeader(func(leader *server) { w.crash(leader, r) })
 			}
 		})
 	}
-	s.askForMembers([]string{formats.SwitchRequest}, nil)
+	s.submitReconfig([]string{formats.SwitchRequest}, nil)
 }
 
 // hasFormat3 reports whether a committed record up to z has turned that format on.
 func (ch *checker) hasFormat3(z zxid.Zxid) bool {
-	return slices.ContainsFunc(ch.w.format.records, func(e entry) bool { return e.zxid <= z && ch.order.holds(e) })
+	return slices.ContainsFunc(ch.w.format.records, func(e entry) bool { return e.zxid <= z && ch.order.contains(e) })
 }
 
 // checkFormatOfRecord checks that a leader proposes no record that would make a member stop because it cannot read the

@@ -129,7 +129,7 @@ func runHolders(t *testing.T, seed uint64, sum *tally) {
 
 	r := w.randomStream(900)
 	w.faulty = true
-	planned := len(w.plan())
+	planned := len(w.planFaults())
 	w.schedulePlan(r.Perm(planned)[:planned/8]) // with all faults, few locks would be held
 	h.run(w.params.faultyUs)
 	if w.faulty = false; r.IntN(16) == 0 && h.endFaults(r) {
@@ -281,8 +281,8 @@ func (h *holders) checkSessions() {
 // endFaults ends all faults, and runs until all servers have a leader. It reports whether the run has passed so far.
 func (h *holders) endFaults(r *rand.Rand) bool {
 	w := h.w
-	w.retireFormer()
-	w.heal()
+	w.stopReplacedMachine()
+	w.endFaults()
 	for _, m := range h.machines {
 		m.muteUntil, m.deafUntil = 0, 0
 	}

@@ -14,21 +14,21 @@ import (
 // While the leader changes, a server keeps its clients connected and holds their writes back. This is called a hold.
 // This file has the faults that target these writes.
 
-// breakBarriers interrupts a server, and interrupts servers again when they send their barriers, the transactions with which
+// interruptResendBarriers interrupts a server, and interrupts servers again when they send their barriers, the transactions with which
 // they find out what became of their writes.
-func (w *World) breakBarriers(s *server, r *rand.Rand) {
+func (w *World) interruptResendBarriers(s *server, r *rand.Rand) {
 	w.check.barrierBreaks, w.check.barrierRandom = 1+r.IntN(4), r
-	w.interrupt(s, r)
+	w.interruptLeaderLink(s, r)
 }
 
-// interrupt either resets the link from s to its leader, or makes the leader call an election.
-func (w *World) interrupt(s *server, r *rand.Rand) {
+// interruptLeaderLink either resets the link from s to its leader, or makes the leader call an election.
+func (w *World) interruptLeaderLink(s *server, r *rand.Rand) {
 	if s.up && s.core().Linked() && r.IntN(3) > 0 {
 		w.resetLink(s)
 		return
 	}
-	w.atLeader(func(leader *server) {
-		leader.operate(func(r *replica.Replica) { r.CallElection() })
+	w.withLeader(func(leader *server) {
+		leader.runInLoop(func(r *replica.Replica) { r.CallElection() })
 	})
 }
 
@@ -40,8 +40,8 @@ func (w *World) resetLink(follower *server) {
 	}
 }
 
-// noteBarriers interrupts a server that sends a barrier, before or after the barrier arrives.
-func (ch *checker) noteBarriers(s *server, sent []zab.Outbound) {
+// interruptOnBarrier interrupts a server that sends a barrier, before or after the barrier arrives.
+func (ch *checker) interruptOnBarrier(s *server, sent []zab.Outbound) {
 	if ch.barrierBreaks == 0 || !ch.w.faulty {
 		return
 	}
@@ -51,23 +51,23 @@ func (ch *checker) noteBarriers(s *server, sent []zab.Outbound) {
 		if sent[i].M.Kind == replica.TransactionRequest && tree.DecodeTransaction(first, &txn) == nil && txn.IsBarrier() {
 			ch.barrierBreaks--
 			r := ch.barrierRandom
-			s.later(r.Int64N(2_000), func() { ch.w.interrupt(s, r) })
+			s.later(r.Int64N(2_000), func() { ch.w.interruptLeaderLink(s, r) })
 			return
 		}
 	}
 }
 
-// renewDuringOtherLeader makes the leader renew its epoch slowly, so that writes queue up. In the meantime the others
+// renewEpochWhileOtherLeads makes the leader renew its epoch slowly, so that writes queue up. In the meantime the others
 // follow another leader, and then return to the first leader before it notices that they were gone.
-func (w *World) renewDuringOtherLeader(successor *server, _ *rand.Rand) {
-	w.atLeader(func(first *server) {
+func (w *World) renewEpochWhileOtherLeads(successor *server, _ *rand.Rand) {
+	w.withLeader(func(first *server) {
 		if successor == first || !successor.up || !successor.core().Eligible() {
 			return
 		}
 		follow := func(leader *server) {
 			for _, s := range w.servers {
 				if s != first && w.faulty {
-					s.operate(func(r *replica.Replica) {
+					s.runInLoop(func(r *replica.Replica) {
 						// Tell the election that the first leader refuses connections. Without that report, the
 						// election would prefer the first leader.
 						r.Election().Refused(first.id)
@@ -77,7 +77,7 @@ func (w *World) renewDuringOtherLeader(successor *server, _ *rand.Rand) {
 			}
 		}
 		first.frozen = true
-		first.operate(func(r *replica.Replica) { r.Core().RenewAbove(r.Core().Last().Epoch()) })
+		first.runInLoop(func(r *replica.Replica) { r.Core().RenewAbove(r.Core().Last().Epoch()) })
 		w.network.cutOff(first, true, true, electionPort)
 		w.sched.after(100_000, func() { follow(successor) })
 		w.sched.after(250_000, func() {
@@ -102,9 +102,9 @@ func forceRole(core *zab.Core, self, leader zxid.ServerID) {
 	}
 }
 
-// requireHiddenFailover changes the leader of a healthy cluster and resets its links, while there are no faults. No
+// requireTransparentFailover changes the leader of a healthy cluster and resets its links, while there are no faults. No
 // client may lose its connection, or wait long for a reply.
-func (w *World) requireHiddenFailover(r *rand.Rand) {
+func (w *World) requireTransparentFailover(r *rand.Rand) {
 	if w.mode == Liveness {
 		return
 	}
@@ -113,9 +113,9 @@ func (w *World) requireHiddenFailover(r *rand.Rand) {
 			w.check.mustHideFailover = true
 			if s := w.servers[r.IntN(len(w.servers))]; r.IntN(2) == 0 {
 				w.trace("server %d is interrupted", s.id)
-				w.interrupt(s, r)
+				w.interruptLeaderLink(s, r)
 			} else {
-				w.atLeader(func(s *server) { s.operate(func(r *replica.Replica) { r.HandOver(0) }) })
+				w.withLeader(func(s *server) { s.runInLoop(func(r *replica.Replica) { r.TransferLeadership(0) }) })
 			}
 		})
 	}

@@ -55,9 +55,9 @@ func TestChangeOfLeaderIsUnnoticed(t *testing.T) {
 		{"kill", func(w *World, s *server) { w.crash(s, w.randomStream(8)) }, true},
 		{"isolation", (*World).isolate, false},
 		{"freeze", func(w *World, s *server) { s.pause(w.sched.now + 2_000_000) }, false},
-		{"hand-over", func(_ *World, s *server) { s.operate(func(r *replica.Replica) { r.HandOver(0) }) }, false},
+		{"hand-over", func(_ *World, s *server) { s.runInLoop(func(r *replica.Replica) { r.TransferLeadership(0) }) }, false},
 		{"reset link", func(w *World, _ *server) { w.resetLink(w.follower()) }, false},
-		{"breaks at barriers", func(w *World, _ *server) { w.breakBarriers(w.follower(), w.randomStream(8)) }, false},
+		{"breaks at barriers", func(w *World, _ *server) { w.interruptResendBarriers(w.follower(), w.randomStream(8)) }, false},
 		{"cut of all links", func(w *World, _ *server) {
 			for _, s := range w.servers {
 				w.isolate(s)
@@ -70,7 +70,7 @@ func TestChangeOfLeaderIsUnnoticed(t *testing.T) {
 			others := slices.DeleteFunc(slices.Clone(w.clients), func(observed *client) bool { return c.victim && observed.home == leader })
 			c.do(w, leader)
 			w.run(2_000_000)
-			w.heal()
+			w.endFaults()
 			w.awaitReplies(t, others)
 			for _, observed := range others {
 				if observed.unexpectedDisconnects > 0 {
@@ -157,7 +157,7 @@ func TestSnapshotEndsTheHold(t *testing.T) {
 	if observed.unexpectedDisconnects > 0 {
 		t.Fatal("the hold has ended before the snapshot")
 	}
-	w.heal()
+	w.endFaults()
 	w.await(t, "a snapshot is installed", func() bool { return w.check.snapshots > 0 && s.serving() })
 	w.awaitReplies(t, w.clients)
 }
@@ -200,8 +200,8 @@ func TestGuestWithoutATokenDisconnectsItsClients(t *testing.T) {
 	w.handOver(t, w.servers[1])
 	last := guest.core().Last()
 	w.await(t, "the hold ends", func() bool { return !observed.hasSession })
-	if guest.core().Last() != last || !strings.Contains(guest.engine.Why(), "has no token") {
-		t.Errorf("the guest's log went from %s to %s, and it says %q", last, guest.core().Last(), guest.engine.Why())
+	if guest.core().Last() != last || !strings.Contains(guest.engine.RoleReason(), "has no token") {
+		t.Errorf("the guest's log went from %s to %s, and it says %q", last, guest.core().Last(), guest.engine.RoleReason())
 	}
 }
 
@@ -209,7 +209,7 @@ func (w *World) handOver(t *testing.T, to *server) {
 	t.Helper()
 	w.faulty = false // or the offer may be lost with its link
 	if w.leader() != to {
-		w.leader().operate(func(r *replica.Replica) { r.HandOver(to.id) })
+		w.leader().runInLoop(func(r *replica.Replica) { r.TransferLeadership(to.id) })
 	}
 	w.await(t, "the successor serves", func() bool { return w.leader() == to })
 }
@@ -219,7 +219,7 @@ func TestRenewalWhileAnotherServerLeads(t *testing.T) {
 	w := busyCluster(t, 3, 3, 18_000)
 	w.lines = nil
 	for range 6 { // a client's writes do not reach the queue if a sync is before them
-		w.renewDuringOtherLeader(w.follower(), nil)
+		w.renewEpochWhileOtherLeads(w.follower(), nil)
 		w.run(500_000)
 		w.awaitServing(w.servers, w.randomStream(8))
 		w.awaitReplies(t, w.clients)

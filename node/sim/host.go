@@ -46,7 +46,7 @@ func (s *server) Start(name string, w worker.Worker) (wake func()) {
 		s.loop.snapshotWriter = t
 	}
 	if name == "snapshot verifier" && s.w.params.smallDisks.verifyUs > 0 {
-		s.delayRemoval(t)
+		s.stallPurge(t)
 	}
 	t.queue()
 	return t.wake
@@ -56,9 +56,9 @@ func (s *server) writesSnapshot() bool {
 	return s.loop.snapshotWriter != nil && !s.loop.snapshotWriter.done
 }
 
-// mayHoldImage reports whether a snapshot may have an image of the tree. On a tight disk, it has one before its writer starts, while
+// mayBeSnapshotting reports whether a snapshot may have an image of the tree. On a tight disk, it has one before its writer starts, while
 // it waits for the log writer's next step.
-func (s *server) mayHoldImage() bool {
+func (s *server) mayBeSnapshotting() bool {
 	return s.writesSnapshot() || s.w.params.smallDisks.watched && s.logWriter.queued
 }
 
@@ -77,8 +77,8 @@ func (s *server) Random(b []byte) {
 	}
 }
 
-// until returns how many microseconds remain until the server's clock shows the given time.
-func (s *server) until(at time.Duration) int64 {
+// microsecondsUntil returns how many microseconds remain until the server's clock shows the given time.
+func (s *server) microsecondsUntil(at time.Duration) int64 {
 	return int64(float64(at-s.Now())/float64(time.Microsecond)/s.clockRate) + 1
 }
 
@@ -112,7 +112,7 @@ func (t *task) delay() int64 {
 		us += int64(w.stepRand.IntN(2_000))
 	}
 	if t.name == "log writer" {
-		us += t.s.syncDelay()
+		us += t.s.fsyncDelay()
 	}
 	if t.usesDisk() {
 		us += t.s.diskDelay()
@@ -154,7 +154,7 @@ func (t *task) step() {
 		if t.woken {
 			t.queue()
 		} else if parks := t.parks; next.At > 0 {
-			t.s.w.sched.after(t.s.until(next.At), func() {
+			t.s.w.sched.after(t.s.microsecondsUntil(next.At), func() {
 				if t.parks == parks {
 					t.queue()
 				}

@@ -6,9 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// introduction records which node tables a server may have announced in its handshake on one link, so that the checker
+// handshakeRecord records which node tables a server may have announced in its handshake on one link, so that the checker
 // knows what the receiver may believe. The link can outlast the sender's process.
-type introduction struct {
+type handshakeRecord struct {
 	link     *simLink
 	from, to *server
 	run      uint64   // the value of from.run when the link began
@@ -17,16 +17,16 @@ type introduction struct {
 	used     bool // the receiver has used the link as a leader
 }
 
-// tables returns the hashes of the node tables that the server's process has read.
-func (s *server) tables() []uint64 {
+// tableHashes returns the hashes of the node tables that the server's process has read.
+func (s *server) tableHashes() []uint64 {
 	if s.reread != nil {
 		return []uint64{s.tableHash(), s.reread.hash()}
 	}
 	return []uint64{s.tableHash()}
 }
 
-// introduced records that a new link has reached a server.
-func (ch *checker) introduced(to *server, intro introduction) {
+// noteHandshake records that a new link has reached a server.
+func (ch *checker) noteHandshake(to *server, intro handshakeRecord) {
 	intro.to = to
 	intro.arrived = ch.w.sched.now
 	ch.introductions = append(ch.introductions, intro)
@@ -35,8 +35,8 @@ func (ch *checker) introduced(to *server, intro introduction) {
 // introductionUsMax exceeds the longest time for which a fault can keep a server from handling a new link.
 const introductionUsMax = 30_000_000
 
-// forgetIntroductions forgets the links that s has closed, or will never use as a leader.
-func (ch *checker) forgetIntroductions(s *server) {
+// forgetHandshakes forgets the links that s has closed, or will never use as a leader.
+func (ch *checker) forgetHandshakes(s *server) {
 	kept := ch.introductions[:0]
 	for _, intro := range ch.introductions {
 		switch {
@@ -52,17 +52,17 @@ func (ch *checker) forgetIntroductions(s *server) {
 	ch.introductions = kept
 }
 
-// runsWith reports whether a leader has reason to believe that the server with the data directory of member m uses the
+// leaderSawTableHash reports whether a leader has reason to believe that the server with the data directory of member m uses the
 // node table with the given hash.
-func (ch *checker) runsWith(leader *server, m *zab.Member, table uint64) bool {
+func (ch *checker) leaderSawTableHash(leader *server, m *zab.Member, table uint64) bool {
 	if m.Incarnation == leader.identity() {
-		return slices.Contains(leader.tables(), table)
+		return slices.Contains(leader.tableHashes(), table)
 	}
-	return slices.ContainsFunc(ch.introductions, func(intro introduction) bool {
+	return slices.ContainsFunc(ch.introductions, func(intro handshakeRecord) bool {
 		if intro.to != leader || intro.link.peerIncarnation(leader) != m.Incarnation {
 			return false
 		}
 		stillRuns := intro.from.run == intro.run
-		return slices.Contains(intro.tables, table) || stillRuns && slices.Contains(intro.from.tables(), table)
+		return slices.Contains(intro.tables, table) || stillRuns && slices.Contains(intro.from.tableHashes(), table)
 	})
 }

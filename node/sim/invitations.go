@@ -16,7 +16,7 @@ func (w *World) inviteNonMembers() {
 		if !s.up || s.upToDate() || !inviter.serving() || inviter.core().Configuration().Member(s.id) != nil {
 			continue
 		}
-		if roster.PermissionOf(inviter.state.Current().Tree, zab.Incarnation(s.identity()), s.proof(), inviter.WallMs()) != roster.Uninvited {
+		if roster.PermissionOf(inviter.state.Current().Tree, zab.Incarnation(s.identity()), s.joinProof(), inviter.WallMs()) != roster.Uninvited {
 			continue
 		}
 		if other := w.servers[w.operatorRand.IntN(len(w.servers))]; w.operatorRand.IntN(4) == 0 && other.token != (replica.Token{}) {
@@ -25,14 +25,14 @@ func (w *World) inviteNonMembers() {
 		}
 		s.Random(s.token[:])
 		req := wire.CreateRequest{
-			Path:  []byte(s.token.Invitation()),
-			ACL:   wire.NewACLs(replica.ServersOnly()),
+			Path:  []byte(s.token.InvitationPath()),
+			ACL:   wire.NewACLs(replica.SuperUserOnlyACL()),
 			Flags: wire.FlagTTL,
 			TTLMs: 100 + w.operatorRand.Int64N(10_000),
 		}
 		txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateTTL, Identities: tree.NewIdentities([]tree.Identity{tree.Super}), Body: req.AppendTTL(nil)})
 		w.trace("server %d invites server %d", inviter.id, s.id)
-		inviter.operate(func(r *replica.Replica) { r.Submit(txn) })
+		inviter.runInLoop(func(r *replica.Replica) { r.Submit(txn) })
 	}
 }
 
@@ -42,8 +42,8 @@ type proofKey struct {
 	incarnation zab.Incarnation
 }
 
-// proof returns what the server sends to prove that it has its token, or nil if it has none.
-func (s *server) proof() []byte {
+// joinProof returns what the server sends to prove that it has its token, or nil if it has none.
+func (s *server) joinProof() []byte {
 	if s.token == (replica.Token{}) {
 		return nil
 	}

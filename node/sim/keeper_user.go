@@ -7,21 +7,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// keeperUser sends the write operations that only ClickHouse Keeper has. Each round of requests uses a new znode, so
+// clickHouseWorkload sends the write operations that only ClickHouse Keeper has. Each round of requests uses a new znode, so
 // the user knows every result in advance.
-type keeperUser struct {
+type clickHouseWorkload struct {
 	c         *client
 	announced bool // a server has announced that it supports these writes, so all servers must accept them from now on
 }
 
-// keeperStep is a request and its result.
-type keeperStep struct {
+// clickHouseStep is a request and its result.
+type clickHouseStep struct {
 	op   wire.OpCode
 	body []byte
 	want wire.ErrorCode
 }
 
-func (k *keeperUser) begin() {
+func (k *clickHouseWorkload) begin() {
 	k.c.send(&call{kind: "flags", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		k.c.expect()(q, h, r)
 		announced := bytes.Equal(r.Buffer(), wire.KeeperFlagsWithWrites())
@@ -32,12 +32,12 @@ func (k *keeperUser) begin() {
 	}}, wire.OpGetData, getBody(wire.PathKeeperFlags, false))
 }
 
-func (k *keeperUser) next() {
+func (k *clickHouseWorkload) next() {
 	c, random := k.c, k.c.w.format.random
 	if len(c.calls) > 0 || random.IntN(4) > 0 {
 		return
 	}
-	steps := keeperRound(fmt.Sprintf("/house-%d", c.xid))
+	steps := clickHouseSteps(fmt.Sprintf("/house-%d", c.xid))
 	switch {
 	case random.IntN(2) == 0:
 		k.sendTogether(steps)
@@ -50,14 +50,14 @@ func (k *keeperUser) next() {
 	}
 }
 
-func keeperRound(path string) []keeperStep {
+func clickHouseSteps(path string) []clickHouseStep {
 	create := func(path string) []byte { return (&wire.CreateRequest{Path: []byte(path), ACL: openACL}).Append(nil) }
 	with := func(path string, number int32) []byte { return wire.AppendInt(wire.AppendString(nil, path), number) }
 	hasChildren := func(n int32) []byte {
 		stat := wire.Stat{Czxid: -1, Mzxid: -1, Pzxid: -1, Ctime: -1, Mtime: -1, Cversion: -1, NumChildren: n}
 		return stat.Append(with(path, 0))
 	}
-	return []keeperStep{
+	return []clickHouseStep{
 		{wire.OpCreateIfNotExists, create(path), wire.OK},
 		{wire.OpCreateIfNotExists, create(path + "/a"), wire.OK},
 		{wire.OpCreateIfNotExists, create(path + "/a"), wire.OK},
@@ -73,7 +73,7 @@ func keeperRound(path string) []keeperStep {
 	}
 }
 
-func (k *keeperUser) sendEach(steps []keeperStep) {
+func (k *clickHouseWorkload) sendEach(steps []clickHouseStep) {
 	for _, s := range steps {
 		k.c.send(&call{kind: s.op.String(), onReply: func(_ *call, h wire.ReplyHeader, _ *wire.Reader) {
 			if h.Err != s.want {
@@ -84,7 +84,7 @@ func (k *keeperUser) sendEach(steps []keeperStep) {
 }
 
 // sendTogether sends the steps that should succeed as one multi, even if no server has announced that it supports them.
-func (k *keeperUser) sendTogether(steps []keeperStep) {
+func (k *clickHouseWorkload) sendTogether(steps []clickHouseStep) {
 	var body []byte
 	for _, s := range steps {
 		if s.want == wire.OK {

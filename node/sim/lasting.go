@@ -13,20 +13,20 @@ import (
 // lastingSessionMs is long enough for a request under the worst conditions.
 const lastingSessionMs = 40_000
 
-// limitForLasting reduces the parameters to a load that the worst conditions can sustain.
-func (p *parameters) limitForLasting() {
+// limitToSustainableLoad reduces the parameters to a load that the worst conditions can sustain.
+func (p *parameters) limitToSustainableLoad() {
 	p.servers, p.spares, p.clients = min(max(p.servers, 3), 5), min(p.spares, 1), min(p.clients, 3)
 	p.faultyUs, p.thinkUs, p.snapshotEvery = p.faultyUs/4, 4*p.thinkUs, 4*p.snapshotEvery+200
 	p.pipeline, p.burst, p.migrates, p.editsTables = min(p.pipeline, 2), 1, false, false
 	p.sessionMs, p.windowBytes = lastingSessionMs, largeWindow
 }
 
-// beginLasting runs the cluster without any fault. It must elect a leader and keep it.
-func (w *World) beginLasting() {
+// runWithoutFaults runs the cluster without any fault. It must elect a leader and keep it.
+func (w *World) runWithoutFaults() {
 	bulk := w.newConnectingClient(len(w.clients), clientAddress)
 	bulk.user = &bulkWriter{c: bulk}
 	w.sessionHolder = w.newConnectingClient(len(w.clients)+1, clientAddress)
-	w.sessionHolder.user, w.sessionHolder.timeoutMs = idleUser{}, minSessionMs
+	w.sessionHolder.user, w.sessionHolder.timeoutMs = idleWorkload{}, minSessionMs
 	w.others = []*client{bulk, w.sessionHolder}
 	r := w.randomStream(13)
 	if initial := w.servers[:w.params.servers]; w.awaitServing(initial, r) {
@@ -73,7 +73,7 @@ func (w *World) breakMinority(r *rand.Rand) []*server {
 	order := slices.Clone(w.servers)
 	r.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	if r.IntN(3) > 0 {
-		w.atLeader(func(s *server) { order = slices.Insert(order, 0, s) })
+		w.withLeader(func(s *server) { order = slices.Insert(order, 0, s) })
 	}
 	excluded := make(map[*server]bool)
 	for _, s := range order {
@@ -90,13 +90,13 @@ func (w *World) breakMinority(r *rand.Rand) []*server {
 			s.broken = false
 			continue
 		}
-		w.breakForGood(s, r)
+		w.injectPermanentFault(s, r)
 	}
 	return slices.DeleteFunc(slices.Clone(w.servers), func(s *server) bool { return s.broken })
 }
 
-// breakForGood gives a server a fault that never ends: either its disk hangs, or it crashes and stays down.
-func (w *World) breakForGood(s *server, r *rand.Rand) {
+// injectPermanentFault gives a server a fault that never ends: either its disk hangs, or it crashes and stays down.
+func (w *World) injectPermanentFault(s *server, r *rand.Rand) {
 	s.broken = true
 	s.hung = r.IntN(3) > 0
 	if s.hung {
@@ -138,8 +138,8 @@ func (b *bulkWriter) next() {
 	}
 }
 
-// idleUser is a user who only holds a session.
-type idleUser struct{}
+// idleWorkload is a user who only holds a session.
+type idleWorkload struct{}
 
-func (idleUser) begin() {}
-func (idleUser) next()  {}
+func (idleWorkload) begin() {}
+func (idleWorkload) next()  {}

@@ -28,7 +28,7 @@ func distantCluster(t *testing.T, seed uint64, roundTripUs int64, priorities ...
 }
 
 func (w *World) leader() (leader *server) {
-	w.atLeader(func(s *server) { leader = s })
+	w.withLeader(func(s *server) { leader = s })
 	return leader
 }
 
@@ -92,7 +92,7 @@ func TestPriorityNeedsAnEligibleServer(t *testing.T) {
 	if first.id == 1 {
 		t.Fatal("the preferred server leads from the start; choose another seed")
 	}
-	w.servers[0].operate(func(r *replica.Replica) { r.SetRoom(false) })
+	w.servers[0].runInLoop(func(r *replica.Replica) { r.SetHasFreeSpace(false) })
 	established := w.check.established
 	w.run(15_000_000)
 	report(t, Result{Err: w.err, Trace: w.lines})
@@ -112,21 +112,21 @@ func TestLeaderWithAHangingDiskIsReplaced(t *testing.T) {
 // While all disks hang, no other server could lead better. A session that is being attached waits for them, and does not expire.
 func TestAllDisksHang(t *testing.T) {
 	w := distantCluster(t, 4, 2_000)
-	w.beginLasting()
+	w.runWithoutFaults()
 	leader, established, session := w.leader(), w.check.established, w.sessionHolder.session
 	for _, s := range w.servers {
 		s.frozen = true
 	}
 	w.sessionHolder.disconnect()
 	w.run(15_000_000)
-	if w.leader() != leader || leader.engine.Trouble() == "" || !leader.engine.WritesWait() {
-		t.Errorf("the leader has gone, or does not report its disk: %q", leader.engine.Trouble())
+	if w.leader() != leader || leader.engine.HealthProblem() == "" || !leader.engine.CommitsAreStalled() {
+		t.Errorf("the leader has gone, or does not report its disk: %q", leader.engine.HealthProblem())
 	}
-	w.heal()
+	w.endFaults()
 	w.run(3_000_000)
 	report(t, Result{Err: w.err, Trace: w.lines})
-	if w.sessionHolder.session != session || w.check.established != established || leader.engine.Trouble() != "" {
-		t.Errorf("session %x, was %x; %d new leaders; %q", w.sessionHolder.session, session, w.check.established-established, leader.engine.Trouble())
+	if w.sessionHolder.session != session || w.check.established != established || leader.engine.HealthProblem() != "" {
+		t.Errorf("session %x, was %x; %d new leaders; %q", w.sessionHolder.session, session, w.check.established-established, leader.engine.HealthProblem())
 	}
 }
 
@@ -134,7 +134,7 @@ func TestAllDisksHang(t *testing.T) {
 func TestClientIsDisconnectedBeforeItsSessionExpires(t *testing.T) {
 	for seed := range uint64(4) {
 		w := distantCluster(t, seed+4, 300_000)
-		w.beginLasting()
+		w.runWithoutFaults()
 		w.await(t, "a session", func() bool { return w.sessionHolder.hasSession })
 		session := uint64(w.sessionHolder.session)
 		w.network.cutOff(w.sessionHolder.conn.s, true, true, leaderPort)
@@ -154,7 +154,7 @@ func TestClientIsDisconnectedBeforeItsSessionExpires(t *testing.T) {
 // A server that needs seconds for a sync counts as synced, but could not establish an epoch in time.
 func TestPriorityNeedsAPromptDisk(t *testing.T) {
 	w := distantCluster(t, 1, 2_000, 9, 0, 0)
-	w.conditions.syncUs = []int64{1_900_000, 5_000, 5_000}
+	w.conditions.fsyncUs = []int64{1_900_000, 5_000, 5_000}
 	before := w.check.established
 	if w.check.leaderID == 1 {
 		t.Fatal("server 1 leads from the start")
@@ -167,7 +167,7 @@ func TestPriorityNeedsAPromptDisk(t *testing.T) {
 
 func TestDrainOfASlowLeader(t *testing.T) {
 	w := distantCluster(t, 1, 500_000)
-	w.conditions.syncUs = []int64{900_000, 900_000, 900_000}
+	w.conditions.fsyncUs = []int64{900_000, 900_000, 900_000}
 	w.run(10_000_000)
 	leader, c := w.leader(), w.clients[0]
 	w.await(t, "the leader has the client", func() bool {

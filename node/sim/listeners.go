@@ -62,8 +62,8 @@ const (
 	replayStallUsMax = 700_000
 )
 
-// listener is a user that behaves like the Java client, or like a Go client that asks for each event exactly once.
-type listener struct {
+// watchWorkload is a user that behaves like the Java client, or like a Go client that asks for each event exactly once.
+type watchWorkload struct {
 	c           *client
 	exactlyOnce bool // it asks for each event exactly once
 	ids         tree.Identities
@@ -95,7 +95,7 @@ func (w *World) startListeners() {
 	for _, exactlyOnce := range []bool{false, true} {
 		c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
 		c.timeoutMs = listenerTimeoutMs
-		c.user = &listener{
+		c.user = &watchWorkload{
 			c:               c,
 			exactlyOnce:     exactlyOnce,
 			ids:             tree.NewIdentities([]tree.Identity{{Scheme: "ip", ID: clientAddress}}),
@@ -105,7 +105,7 @@ func (w *World) startListeners() {
 	}
 }
 
-func (l *listener) begin() {
+func (l *watchWorkload) begin() {
 	if l.password != l.c.password {
 		l.password = l.c.password
 		l.through = 0
@@ -122,7 +122,7 @@ func (l *listener) begin() {
 	if l.misbehaves() {
 		l.c.conn.stopReading(l.c.w.clientRand.Int64N(replayStallUsMax))
 	}
-	l.renew()
+	l.resendWatches()
 	for i := range l.streams {
 		if s := &l.streams[i]; !s.set {
 			l.addWatch(s)
@@ -131,11 +131,11 @@ func (l *listener) begin() {
 }
 
 // misbehaves decides whether the listener behaves badly on this connection.
-func (l *listener) misbehaves() bool { return l.c.w.faulty && l.c.w.clientRand.IntN(2) == 0 }
+func (l *watchWorkload) misbehaves() bool { return l.c.w.faulty && l.c.w.clientRand.IntN(2) == 0 }
 
 // askForEarlierEvents asks for events from before the new session. Any event fails the run, because the listener has no
 // watch yet. The listener then disconnects, to get rid of the watch that this request sets.
-func (l *listener) askForEarlierEvents() {
+func (l *watchWorkload) askForEarlierEvents() {
 	since := l.c.lastZxid - 1
 	body := (&wire.SetWatches{RelativeZxid: int64(l.c.lastZxid), Recursive: wire.NewStrings("/")}).AppendPersistent(nil)
 	l.c.send(&call{kind: renewal, onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
@@ -147,7 +147,7 @@ func (l *listener) askForEarlierEvents() {
 	}}, wire.OpSetWatches2, watchreplay.Append(body, int64(since)))
 }
 
-func (l *listener) addWatch(s *stream) {
+func (l *watchWorkload) addWatch(s *stream) {
 	l.c.send(&call{kind: "listen", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect()(q, h, r)
 		s.set = true
@@ -155,9 +155,9 @@ func (l *listener) addWatch(s *stream) {
 	}}, wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte(s.path), Mode: int32(s.mode)}).Append(nil))
 }
 
-// renew sets the watches again on a new connection. It sends a packet for each watch, or one for all if exactlyOnce is
+// resendWatches sets the watches again on a new connection. It sends a packet for each watch, or one for all if exactlyOnce is
 // set.
-func (l *listener) renew() {
+func (l *watchWorkload) resendWatches() {
 	server := l.c.conn.s
 	l.historyWasShort = func() bool { return false }
 	l.noteServer(server)
@@ -173,20 +173,20 @@ func (l *listener) renew() {
 			packet = append(packet, s)
 		}
 		if len(packet) > 0 && (!l.exactlyOnce || i == len(l.streams)-1) {
-			l.sendRenewal(packet)
+			l.sendSetWatches(packet)
 			packet = nil
 		}
 	}
 }
 
 // noteServer notes a server that may get the renewals of this connection.
-func (l *listener) noteServer(s *server) {
+func (l *watchWorkload) noteServer(s *server) {
 	short, wasShort := &s.clients.Counters.ReplaysShort, l.historyWasShort
 	before := short.Load()
 	l.historyWasShort = func() bool { return short.Load() > before || wasShort() }
 }
 
-func (l *listener) sendRenewal(streams []*stream) {
+func (l *watchWorkload) sendSetWatches(streams []*stream) {
 	paths := map[wire.AddWatchMode][]string{}
 	for _, s := range streams {
 		paths[s.mode] = append(paths[s.mode], s.path)
@@ -203,13 +203,13 @@ func (l *listener) sendRenewal(streams []*stream) {
 		l.c.expect()(q, h, r)
 		complete := string(r.Rest()) == watchreplay.Complete
 		for _, s := range streams {
-			l.renewed(s, complete)
+			l.onSetWatchesReply(s, complete)
 		}
 	}}, wire.OpSetWatches2, body)
 }
 
-// renewed checks that the replay has come before the reply to the renewal.
-func (l *listener) renewed(s *stream, complete bool) {
+// onSetWatchesReply checks that the replay has come before the reply to the renewal.
+func (l *watchWorkload) onSetWatchesReply(s *stream, complete bool) {
 	switch {
 	case complete:
 		s.resumed = false
@@ -223,7 +223,7 @@ func (l *listener) renewed(s *stream, complete bool) {
 }
 
 // mayMissEvents reports whether the listener has no guarantee of getting the events from while it was disconnected.
-func (l *listener) mayMissEvents(s *stream) bool {
+func (l *watchWorkload) mayMissEvents(s *stream) bool {
 	w := l.c.w
 	if !s.resumed {
 		return false
@@ -237,8 +237,8 @@ func (l *listener) mayMissEvents(s *stream) bool {
 	return !w.params.replays.byDefault || l.historyWasShort() || mayBeOld
 }
 
-// pending returns the next event of a stream that the listener may see, or nil.
-func (l *listener) pending(s *stream) *tree.Event {
+// nextExpectedEvent returns the next event of a stream that the listener may see, or nil.
+func (l *watchWorkload) nextExpectedEvent(s *stream) *tree.Event {
 	for list := l.c.w.live.list; s.next < len(list); s.next++ {
 		if ev := &list[s.next]; s.has(ev.Type, ev.Path) && ev.Readable(l.ids) {
 			return ev
@@ -248,8 +248,8 @@ func (l *listener) pending(s *stream) *tree.Event {
 }
 
 // checkEventsThrough checks that a stream lacks no event up to record z, unless mayMissEvents allows that.
-func (l *listener) checkEventsThrough(s *stream, z zxid.Zxid) {
-	ev := l.pending(s)
+func (l *watchWorkload) checkEventsThrough(s *stream, z zxid.Zxid) {
+	ev := l.nextExpectedEvent(s)
 	if ev == nil || zxid.Zxid(ev.Zxid) > z {
 		return
 	}
@@ -260,8 +260,8 @@ func (l *listener) checkEventsThrough(s *stream, z zxid.Zxid) {
 	s.next = l.c.w.live.after(z)
 }
 
-// replied checks the zxid of a reply.
-func (l *listener) replied(z zxid.Zxid, q *call) {
+// checkReplyZxid checks the zxid of a reply.
+func (l *watchWorkload) checkReplyZxid(z zxid.Zxid, q *call) {
 	if q.kind == renewal {
 		return
 	}
@@ -274,7 +274,7 @@ func (l *listener) replied(z zxid.Zxid, q *call) {
 	l.through = max(l.through, z)
 }
 
-func (l *listener) event(z zxid.Zxid, r *wire.Reader) {
+func (l *watchWorkload) onWatchEvent(z zxid.Zxid, r *wire.Reader) {
 	var got wire.WatcherEvent
 	got.Decode(r)
 	for i := range l.streams {
@@ -287,7 +287,7 @@ func (l *listener) event(z zxid.Zxid, r *wire.Reader) {
 	l.c.w.fail("client %d got an event for %s, which it does not watch", l.c.n, got.Path)
 }
 
-func (l *listener) checkEvent(s *stream, z zxid.Zxid, got *wire.WatcherEvent) {
+func (l *watchWorkload) checkEvent(s *stream, z zxid.Zxid, got *wire.WatcherEvent) {
 	w := l.c.w
 	switch {
 	case z <= l.since || z > w.check.committed.zxid:
@@ -295,13 +295,13 @@ func (l *listener) checkEvent(s *stream, z zxid.Zxid, got *wire.WatcherEvent) {
 			l.c.n, l.since, w.check.committed.zxid, z)
 	case s.renewing && !l.exactlyOnce && !w.params.replays.byDefault:
 		w.fail("client %d gets a missed event of %s, although neither it nor a setting has asked for that", l.c.n, got.Path)
-	case !w.live.knows(z):
+	case !w.live.covers(z):
 		l.versionKnown = false
 		return
 	}
 	l.checkEventsThrough(s, z-1)
 	s.resumed = false
-	want := l.pending(s)
+	want := l.nextExpectedEvent(s)
 	if want == nil || zxid.Zxid(want.Zxid) != z || want.Type != got.Type || want.Path != string(got.Path) {
 		w.fail("client %d gets an event of type %d for %s in %s, but a live watcher got no such event next (replay-equals-live)",
 			l.c.n, got.Type, got.Path, z)
@@ -316,7 +316,7 @@ func (l *listener) checkEvent(s *stream, z zxid.Zxid, got *wire.WatcherEvent) {
 
 // next sends a request only rarely. Only replies advance the last zxid that the client has seen, so that zxid lags
 // behind the events that the listener has got.
-func (l *listener) next() {
+func (l *watchWorkload) next() {
 	if !l.c.w.faulty {
 		return
 	}
@@ -324,14 +324,14 @@ func (l *listener) next() {
 	case roll == 0:
 		l.readCounter()
 	case roll < 3:
-		l.createAndDeleteNote()
+		l.createAndDeleteInMulti()
 	case roll == 3:
 		l.c.disconnect()
 	}
 }
 
 // readCounter checks that a listener with exactlyOnce has had one event for each version of the shared counter.
-func (l *listener) readCounter() {
+func (l *watchWorkload) readCounter() {
 	l.c.send(&call{kind: "look at counter", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		l.c.expect(wire.ErrNoNode)(q, h, r)
 		if h.Err != wire.OK {
@@ -354,8 +354,8 @@ func aclOfAddress(address string) wire.ACLs {
 	return wire.NewACLs(wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "ip", ID: address}})
 }
 
-// createAndDeleteNote creates and deletes a znode in one multi, which sometimes fails.
-func (l *listener) createAndDeleteNote() {
+// createAndDeleteInMulti creates and deletes a znode in one multi, which sometimes fails.
+func (l *watchWorkload) createAndDeleteInMulti() {
 	random, path := l.c.w.clientRand, []byte("/note")
 	create := wire.CreateRequest{Path: path, ACL: noteACLs[random.IntN(len(noteACLs))]}
 	remove := wire.PathVersionRequest{Path: path, Version: []int32{0, 0, 0, 1}[random.IntN(4)]}

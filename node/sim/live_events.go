@@ -57,6 +57,6 @@ func (l *liveEvents) after(z zxid.Zxid) int {
 	return sort.Search(len(l.list), func(i int) bool { return zxid.Zxid(l.list[i].Zxid) > z })
 }
 
-func (l *liveEvents) knows(z zxid.Zxid) bool {
+func (l *liveEvents) covers(z zxid.Zxid) bool {
 	return !slices.ContainsFunc(l.unknown, func(span [2]zxid.Zxid) bool { return span[0] <= z && z <= span[1] })
 }

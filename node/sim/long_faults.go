@@ -20,7 +20,7 @@ var longFaults = []struct {
 		for _, s := range w.servers {
 			s.frozen = true
 		}
-		w.atLeader(func(s *server) { w.depart(s, calledElection, s) })
+		w.withLeader(func(s *server) { w.endLeadership(s, calledElection, s) })
 	}},
 }
 
@@ -45,7 +45,7 @@ func (w *World) runLongFault(kind int, r *rand.Rand, run func(us int64)) {
 
 	w.trace("the long fault is repaired")
 	w.network.dead = [portCount]bool{}
-	w.heal()
+	w.endFaults()
 	w.healedAt = w.sched.now
 	lacksLeader := func(s *server) bool { return !s.upToDate() }
 	for run(1_000_000); w.err == nil && slices.ContainsFunc(w.servers, lacksLeader); run(100_000) {

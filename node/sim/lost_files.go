@@ -91,7 +91,7 @@ func (s *server) lostLogEnd() bool {
 
 // stopCleanly ends a server as package node does after its workers have ended, and starts it again.
 func (w *World) stopCleanly(s *server, r *rand.Rand) {
-	if s.power.armed || s.failSyncs || s.descriptors > 0 || s.mayHoldImage() {
+	if s.power.armed || s.failSyncs || s.descriptors > 0 || s.mayBeSnapshotting() {
 		w.kill(s, r)
 		return
 	}
@@ -102,16 +102,16 @@ func (w *World) stopCleanly(s *server, r *rand.Rand) {
 	saved := true
 	if needsSnapshot || r.IntN(2) == 0 {
 		var saveErr error
-		saved, saveErr = s.disk.Save(s.state.Current(), func() bool { return false })
+		saved, saveErr = s.disk.WriteSnapshot(s.state.Current(), func() bool { return false })
 		err = errors.Join(err, saveErr)
 	}
 	err = errors.Join(err, s.disk.Close(true))
 	// A snapshot cannot replace records that are not applied yet.
-	if err == nil && saved && s.state.Applied() == s.disk.Last() && wasOnlyDamage {
-		w.check.checkWouldStart(s, "has stopped without an error")
+	if err == nil && saved && s.state.Applied() == s.disk.LastZxid() && wasOnlyDamage {
+		w.check.checkRestartableAfterPowerCut(s, "has stopped without an error")
 	}
 	s.fs.Kill()
-	w.network.crashed(s)
+	w.network.onCrash(s)
 	w.restartLater(s, r.Int64N(1_000_000))
 }
 
@@ -124,18 +124,18 @@ func (ch *checker) checkRepaired(s *server) {
 	if s.disk.Damage().Err != nil {
 		s.fileDamage.noticed = true
 	} else if s.fileDamage.noticed {
-		ch.checkWouldStart(s, "reports that it has replaced its damaged files")
+		ch.checkRestartableAfterPowerCut(s, "reports that it has replaced its damaged files")
 	}
 }
 
-// checkWouldStart checks the data directory that a power cut would leave behind now. The server must be able to start
+// checkRestartableAfterPowerCut checks the data directory that a power cut would leave behind now. The server must be able to start
 // from it, and it must hold everything that was durable.
-func (ch *checker) checkWouldStart(s *server, what string) {
+func (ch *checker) checkRestartableAfterPowerCut(s *server, what string) {
 	o := s.diskOptions()
 	o.FS = s.fs.Crash(ch.w.randomStream(uint64(ch.w.sched.now)))
 	d, _, rec, _, err := disk.Open(o)
 	s.fileDamage.singleFileLoss, s.fileDamage.noticed = false, false
-	if vfs.Lacks(err) {
+	if vfs.IsExhausted(err) {
 		return
 	}
 	if err != nil {

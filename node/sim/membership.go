@@ -32,11 +32,11 @@ func (w *World) reconfigure(s *server, r *rand.Rand) {
 			joining = append(joining, row.Line())
 		}
 	}
-	s.askForMembers(joining, leaving)
+	s.submitReconfig(joining, leaving)
 }
 
-// askForMembers submits an operator's request that servers join or move, and that others leave.
-func (s *server) askForMembers(joining, leaving []string) {
+// submitReconfig submits an operator's request that servers join or move, and that others leave.
+func (s *server) submitReconfig(joining, leaving []string) {
 	w := s.w
 	s.requests++
 	req := wire.ReconfigRequest{
@@ -53,5 +53,5 @@ func (s *server) askForMembers(joining, leaving []string) {
 	})
 	w.reconfiguresUntil = w.sched.now + 4*w.conditions.roundTripUs()
 	w.trace("server %d is asked to let %v join and %v leave", s.id, joining, leaving)
-	s.operate(func(r *replica.Replica) { r.Submit(txn) })
+	s.runInLoop(func(r *replica.Replica) { r.Submit(txn) })
 }

@@ -37,13 +37,13 @@ func (ch *checker) checkSend(s *server, l *simLink, m *zab.Message) {
 		}
 		ch.checkPromise(s, m.Epoch, s.identity())
 	case zab.Proposal:
-		l.proposed(s, m)
+		l.noteProposed(s, m)
 	default:
 	}
 }
 
-// proposed adds records to those in flight on a link.
-func (l *simLink) proposed(from *server, m *zab.Message) {
+// noteProposed adds records to those in flight on a link.
+func (l *simLink) noteProposed(from *server, m *zab.Message) {
 	for _, run := range m.Runs {
 		recs, err := record.DecodeAll(run, nil)
 		if err != nil {
@@ -70,7 +70,7 @@ func (s *server) checkLogHas(r record.Record) {
 	if len(written) == 0 || r.Zxid < written[0].zxid {
 		return // the checker knows only the part of this log that follows a snapshot
 	}
-	if !written.holds(entry{r.Zxid, r.Chain}) {
+	if !written.contains(entry{r.Zxid, r.Chain}) {
 		s.w.fail("server %d sends %s, which its log does not have (disk-reads-may-be-stale)", s.id, r.Zxid)
 	}
 }
@@ -82,7 +82,7 @@ type sentRecord struct {
 	bytes int
 }
 
-func (l *simLink) acknowledged(to *server, z zxid.Zxid) {
+func (l *simLink) noteAcknowledged(to *server, z zxid.Zxid) {
 	n := 0
 	for n < len(l.inFlight) && l.inFlight[n].from == to && l.inFlight[n].zxid <= z {
 		l.bytes -= l.inFlight[n].bytes

@@ -12,8 +12,8 @@ type inactivePeriod struct {
 	ended    int64 // when the first server learned that the period had ended; 0 before that
 }
 
-// trackInCharge follows whether the cluster is in charge of its tree, according to the server with the newest state.
-func (ch *checker) trackInCharge(s *server) {
+// trackActiveCluster follows whether the cluster is in charge of its tree, according to the server with the newest state.
+func (ch *checker) trackActiveCluster(s *server) {
 	st := s.state.Current()
 	if st.Zxid <= ch.newestState {
 		return
@@ -38,8 +38,8 @@ func (ch *checker) trackInCharge(s *server) {
 	}
 }
 
-// checkWasInCharge checks that a client's write was not carried out while another cluster was in charge.
-func (ch *checker) checkWasInCharge(c *client, z zxid.Zxid) {
+// checkWriteWhileActive checks that a client's write was not carried out while another cluster was in charge.
+func (ch *checker) checkWriteWhileActive(c *client, z zxid.Zxid) {
 	for _, a := range ch.inactivePeriods {
 		if a.from <= z && z <= a.to {
 			ch.w.fail("client %d wrote %s, while another cluster was in charge from %s to %s (one-cluster-in-charge)", c.n, z,

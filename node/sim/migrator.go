@@ -11,7 +11,7 @@ import (
 // that: it undoes the step, or is killed.
 type migrator struct {
 	*client
-	from        *original
+	from        *sourceEnsemble
 	statusKnown bool // the field 'status' comes from the cluster's reply to the last request
 	status      wire.MirrorResponse
 	copyID      int64
@@ -25,10 +25,10 @@ const operatorAddress, clientAddress = "10.0.0.2", "10.0.0.1"
 
 // startMigration gives all clients sessions of the original, and starts the migrator.
 func (w *World) startMigration() {
-	m := &migrator{client: w.newConnectingClient(len(w.clients), operatorAddress), from: newOriginal(w.randomStream(10), len(w.clients))}
+	m := &migrator{client: w.newConnectingClient(len(w.clients), operatorAddress), from: newSourceEnsemble(w.randomStream(10), len(w.clients))}
 	m.user, w.migrator = m, m
 	for _, c := range w.clients {
-		id := originalSession(c.n)
+		id := sourceSessionID(c.n)
 		c.session, c.password, c.lastZxid = int64(id), zookeeper.SessionPassword(id), zxid.Zxid(m.from.last)
 	}
 }
@@ -57,7 +57,7 @@ func (m *migrator) next() {
 	case m.status.Phase == wire.MirrorNone && m.w.faulty && random.IntN(100) == 0:
 		req.Step, m.killed = wire.MirrorHandOver, random.IntN(2) == 0
 	case m.status.Phase == wire.MirrorCopying:
-		req = m.fill()
+		req = m.nextInitialCopyRequest()
 	case m.status.Phase == wire.MirrorFollowing && m.status.Zxid == m.from.last:
 		req.Step, req.Zxid, m.finishing = wire.MirrorFinish, m.status.Zxid, true
 	case m.status.Phase == wire.MirrorFollowing:
@@ -68,8 +68,8 @@ func (m *migrator) next() {
 	m.send(&call{kind: "mirror", value: int(req.Step), onReply: m.onStepReply}, wire.OpMirror, req.Append(nil))
 }
 
-// fill returns the next step of filling an empty copy.
-func (m *migrator) fill() wire.MirrorRequest {
+// nextInitialCopyRequest returns the next step of filling an empty copy.
+func (m *migrator) nextInitialCopyRequest() wire.MirrorRequest {
 	next := [...]wire.MirrorRequest{
 		{Step: wire.MirrorForward, Entries: []byte("10.0.0.3:2181")},
 		{Step: wire.MirrorClear},

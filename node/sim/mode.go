@@ -122,8 +122,8 @@ func (w *World) randomThrottle() clients.Throttle {
 	return clients.Throttle{Requests: 2, RefuseWait: 50 * time.Millisecond}
 }
 
-// randomObserver reports whether the cluster starts with an observer. The modes that require progress keep three voters.
-func (w *World) randomObserver() bool {
+// shouldStartWithObserver reports whether the cluster starts with an observer. The modes that require progress keep three voters.
+func (w *World) shouldStartWithObserver() bool {
 	votersMin := 3
 	if w.mode == Safety {
 		votersMin = 1
@@ -164,7 +164,7 @@ func (w *World) randomParameters(o Options) parameters {
 		p.servers = max(p.servers, 3)
 	}
 	if w.mode == Lasting {
-		p.limitForLasting()
+		p.limitToSustainableLoad()
 	}
 	if o.Clients > 0 {
 		p.clients = o.Clients

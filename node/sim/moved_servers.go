@@ -55,7 +55,7 @@ func (s *server) restartAs(host string) {
 func (w *World) shutDown(s *server) {
 	s.stop()
 	s.fs.Kill()
-	w.network.crashed(s)
+	w.network.onCrash(s)
 }
 
 // maybeMoveServer moves a random member in some runs. Call it only when all servers run with the same node table, and

@@ -34,7 +34,7 @@ type network struct {
 	links    map[zab.LinkID]*simLink
 	order    []zab.LinkID // the ids of links in the order of their creation, so that runs are deterministic
 	nextLink zab.LinkID
-	twins    *twins // nil while each server number has one machine
+	twins    *replacementPair // nil while each server number has one machine
 
 	keepsElectionOrder bool                // see electionDelay
 	lastElectionAt     map[direction]int64 // when the last election message that keeps its order arrives
@@ -180,9 +180,9 @@ func (n *network) closeLate(id zab.LinkID, lateA, lateB int64) {
 	n.notifyEnd(l, l.b, l.bRun, lateB)
 }
 
-// finish ends a connection that s has closed. The other end normally still gets what was sent before. While faults
+// closeGracefully ends a connection that s has closed. The other end normally still gets what was sent before. While faults
 // happen, a quarter of the connections lose those messages instead.
-func (n *network) finish(s *server, id zab.LinkID) {
+func (n *network) closeGracefully(s *server, id zab.LinkID) {
 	l := n.links[id]
 	if l == nil || l.closed || l.blackholed || n.w.faulty && id%4 == 0 {
 		n.close(id)
@@ -204,8 +204,8 @@ func (n *network) notifyEnd(l *simLink, s *server, run uint64, late int64) {
 	})
 }
 
-// crashed closes all connections of a process that has ended.
-func (n *network) crashed(s *server) {
+// onCrash closes all connections of a process that has ended.
+func (n *network) onCrash(s *server) {
 	for _, o := range slices.Concat(n.w.machines(), n.w.copies) {
 		o.later(50+n.w.netRand.Int64N(n.delayMax)+n.w.conditions.oneWayUs[direction{s.id, o.id}], func() {
 			if have, ok := o.transport.connected[s.id]; ok && have.machine == s && have.run != s.run {
@@ -229,8 +229,8 @@ func (n *network) crashed(s *server) {
 	n.order = kept
 }
 
-// breakOne breaks a random connection. One end may notice late.
-func (n *network) breakOne(r *rand.Rand, late int64) {
+// breakRandomLink breaks a random connection. One end may notice late.
+func (n *network) breakRandomLink(r *rand.Rand, late int64) {
 	if len(n.order) == 0 {
 		return
 	}
@@ -242,10 +242,10 @@ func (n *network) breakOne(r *rand.Rand, late int64) {
 	}
 }
 
-// loseOne makes a connection lose some records and deliver what follows, which TCP never does. Even
+// dropRecordsOnRandomLink makes a connection lose some records and deliver what follows, which TCP never does. Even
 // then no gap may enter a log (rule no-gaps). Healing resets the connection, because the receiver
 // might wait for the lost records forever.
-func (n *network) loseOne(r *rand.Rand) {
+func (n *network) dropRecordsOnRandomLink(r *rand.Rand) {
 	if len(n.order) > 0 {
 		if l := n.links[n.order[r.IntN(len(n.order))]]; l != nil {
 			l.skip = true
@@ -295,9 +295,9 @@ func (n *network) reconnect(s *server) {
 	n.resetBlackholed()
 }
 
-// clearAt returns the time by which all messages that are now delayed by faults will have arrived. Healing does not
+// lastDelayedArrival returns the time by which all messages that are now delayed by faults will have arrived. Healing does not
 // make them faster.
-func (n *network) clearAt() int64 {
+func (n *network) lastDelayedArrival() int64 {
 	at := n.w.sched.now
 	for _, l := range n.links {
 		at = max(at, l.lastToA, l.lastToB)

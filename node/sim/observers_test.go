@@ -24,7 +24,7 @@ func TestSyncAtAnObserverWaitsForItsRecords(t *testing.T) {
 	writer := &leaker{c: w.newConnectingClient(0, clientAddress), inFlight: 20, valueBytes: 1000, exists: map[int]bool{}}
 	writer.c.user, writer.c.home, writer.c.timeoutMs = writer, w.leader(), 18_000
 	reader := w.newConnectingClient(1, clientAddress)
-	reader.user, reader.home, reader.timeoutMs = idleUser{}, observer, 18_000
+	reader.user, reader.home, reader.timeoutMs = idleWorkload{}, observer, 18_000
 	w.others = append(w.others, writer.c, reader)
 	w.await(t, "both clients have sessions", func() bool { return writer.c.hasSession && reader.hasSession })
 
@@ -48,7 +48,7 @@ func TestSyncAtAnObserverWaitsForItsRecords(t *testing.T) {
 func TestADefaultSeedStartsWithAnObserver(t *testing.T) {
 	found := false
 	for seed := range uint64(defaultSeeds) {
-		found = found || newWorld(seed+1, Options{Mode: Safety}).randomObserver()
+		found = found || newWorld(seed+1, Options{Mode: Safety}).shouldStartWithObserver()
 	}
 	require.True(t, found)
 }

@@ -84,12 +84,12 @@ var openACL = wire.NewACLs(wire.WorldAnyone(31))
 // earlier connection may change the znode.
 func (c *client) begin() {
 	c.renewWatches()
-	if c.w.migrator != nil && uint64(c.session) == originalSession(c.n) {
+	if c.w.migrator != nil && uint64(c.session) == sourceSessionID(c.n) {
 		c.send(&call{kind: "look at ephemeral", onReply: c.expect()}, wire.OpGetData, getBody(ephemeralOf(c.n), false))
 	}
 	if c.createdPaths == len(c.paths()) {
 		c.send(&call{kind: "sync"}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
-		c.readOwn(false)
+		c.readOwnZnode(false)
 		if c.attempt%2 == 1 {
 			c.watchCounter()
 		}
@@ -124,16 +124,16 @@ func (c *client) next() {
 			c.createInitialPath()
 		}
 	case roll < 22:
-		c.setOwn()
+		c.setOwnZnode()
 	case roll < 32:
-		c.increment()
+		c.incrementCounter()
 	case roll < 37:
 		c.create("/queue/n-", wire.FlagPersistentSequential, &call{kind: "sequence", onReply: c.onSequenceReply})
 	case roll < 41:
 		c.create(fmt.Sprintf("/live/%d-%x", c.n, uint64(c.session)), wire.FlagEphemeral,
 			&call{kind: "ephemeral", onReply: c.expect(wire.ErrNodeExists)})
 	case roll < 50:
-		c.transfer()
+		c.transferBetweenAccounts()
 	case roll < 56:
 		c.useLock()
 	case roll < 57:
@@ -142,11 +142,11 @@ func (c *client) next() {
 	case roll < 58:
 		c.sendOversizedRequest()
 	case roll < 66:
-		c.readOwn(c.w.clientRand.IntN(3) == 0)
+		c.readOwnZnode(c.w.clientRand.IntN(3) == 0)
 	case roll < 70:
-		c.watchOthers()
+		c.watchSharedZnodes()
 	case roll < 75:
-		c.readBank()
+		c.checkAccountsSumToZero()
 	case roll < 83:
 		c.readLarge()
 	default:
@@ -180,7 +180,7 @@ func (c *client) checkWriteOrder(q *call, h wire.ReplyHeader) {
 			c.n, z, q.newest)
 	}
 	c.w.check.newestWrite = max(c.w.check.newestWrite, z)
-	c.w.check.checkWasInCharge(c, z)
+	c.w.check.checkWriteWhileActive(c, z)
 }
 
 // expect returns a handler that accepts success and the given errors.
@@ -213,8 +213,8 @@ func (c *client) onSetReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	c.own, c.acked = q.value, q.value
 }
 
-// readOwn compares the client's own znode with what the client wrote.
-func (c *client) readOwn(watched bool) {
+// readOwnZnode compares the client's own znode with what the client wrote.
+func (c *client) readOwnZnode(watched bool) {
 	path := c.path()
 	c.send(&call{kind: "read", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
@@ -242,14 +242,14 @@ func (c *client) sendOversizedRequest() {
 	if !c.w.faulty || c.w.clientRand.IntN(c.w.params.disconnectEvery) >= 100 { // do this rarely in runs whose connections should last long
 		return
 	}
-	c.readOwn(true)
+	c.readOwnZnode(true)
 	c.readLarge()
-	c.setOwn()
+	c.setOwnZnode()
 	c.write(wire.AppendInt(nil, 1<<30))
 	c.closing = true
 }
 
-func (c *client) setOwn() {
+func (c *client) setOwnZnode() {
 	c.tried++
 	c.set(c.path(), strconv.Itoa(c.tried), -1, &call{kind: "set", value: c.tried, onReply: c.onSetReply})
 }
@@ -260,8 +260,8 @@ func (c *client) readLarge() {
 	}
 }
 
-// increment reads the shared counter and increments it, unless another client changes it first.
-func (c *client) increment() {
+// incrementCounter reads the shared counter and increments it, unless another client changes it first.
+func (c *client) incrementCounter() {
 	c.send(&call{kind: "look at counter", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		if c.closing || c.conn == nil {
@@ -309,8 +309,8 @@ func (c *client) onCloseReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	c.forgetSession()
 }
 
-// readBank reads both accounts atomically: their sum must always be 0.
-func (c *client) readBank() {
+// checkAccountsSumToZero reads both accounts atomically: their sum must always be 0.
+func (c *client) checkAccountsSumToZero() {
 	c.send(&call{kind: "accounts", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		sum := 0
@@ -348,9 +348,9 @@ func (c *client) accounts(r *wire.Reader) (list []account) {
 	return list
 }
 
-// transfer moves an amount between the two accounts in one multi, on the condition that no other
+// transferBetweenAccounts moves an amount between the two accounts in one multi, on the condition that no other
 // client has changed either.
-func (c *client) transfer() {
+func (c *client) transferBetweenAccounts() {
 	c.send(&call{kind: "look at accounts", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		c.expect()(q, h, r)
 		a := c.accounts(r)
@@ -412,7 +412,7 @@ func (c *client) useLock() {
 	case c.lock.held && c.isCutOff(): // a holder that is cut off keeps the lock, and goes on with its work
 	case c.lock.held:
 		c.lock.busy = true
-		if c.hasLedger() {
+		if c.hasResumableConnection() {
 			c.sidecar.holdsLock = false
 		}
 		body := (&wire.PathVersionRequest{Path: []byte(c.lock.path), Version: -1}).Append(nil)
@@ -438,7 +438,7 @@ func (c *client) checkLockHolder(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		return
 	}
 	c.lock.held = true
-	c.checkOnlyHolder()
+	c.checkMutualExclusion()
 	at, ch := zxid.Zxid(h.Zxid), c.w.check
 	if at >= ch.claimed.seen && c.lock.token < ch.claimed.token {
 		c.w.fail("client %d holds the lock with token %s at %s, but the higher token %s held it at %s", c.n,

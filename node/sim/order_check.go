@@ -48,10 +48,10 @@ func (ch *checker) checkClosedBeforeExpiry(z zxid.Zxid) {
 		if c == nil || c.stopped || !c.hasSession || uint64(c.session) != session {
 			continue
 		}
-		if c.hasLedger() {
+		if c.hasResumableConnection() {
 			c.sidecar.checkExpiry()
 		}
-		if s := c.conn.s; !c.sidecar.searches() && !c.conn.ended && !c.conn.isStalled() {
+		if s := c.conn.s; !c.sidecar.isLookingForServer() && !c.conn.ended && !c.conn.isStalled() {
 			ch.w.fail("session %x has expired, but client %d is still connected to server %d (leave-before-expiry)", session, c.n, s.id)
 		}
 	}

@@ -13,10 +13,10 @@ import (
 // outsidersMax limits how many outsiders (servers of another cluster) run at the same time.
 const outsidersMax = 4
 
-// startOutsiders starts empty servers of another cluster. That cluster's node table was copied from this cluster's, and
+// startServersOfOtherCluster starts empty servers of another cluster. That cluster's node table was copied from this cluster's, and
 // some rows still name servers of this cluster. In half of the cases the outsiders' own rows are unchanged too, but
 // their host names resolve to the outsiders in that cluster's network.
-func (w *World) startOutsiders(leftOver *server, r *rand.Rand) {
+func (w *World) startServersOfOtherCluster(leftOver *server, r *rand.Rand) {
 	sameNames := r.IntN(2) == 0
 	copied, started := w.tableOf(w.servers), []*server(nil)
 	for i, o := range w.servers {
@@ -35,22 +35,22 @@ func (w *World) startOutsiders(leftOver *server, r *rand.Rand) {
 		s.table = copied
 		s.start()
 		s.keepFollowing(leftOver.id)
-		w.sched.after(2_000_000+r.Int64N(20_000_000), func() { w.stopOutsider(s) })
+		w.sched.after(2_000_000+r.Int64N(20_000_000), func() { w.stopServerOfOtherCluster(s) })
 	}
 }
 
 // keepFollowing makes an outsider try to follow a server every second, even if no member tells it who leads.
 func (s *server) keepFollowing(leader zxid.ServerID) {
 	s.later(1_000_000, func() {
-		s.takeAdvice(false, leader)
+		s.forceElectionResult(false, leader)
 		s.keepFollowing(leader)
 	})
 }
 
-func (w *World) stopOutsider(s *server) {
+func (w *World) stopServerOfOtherCluster(s *server) {
 	w.outsiders = slices.DeleteFunc(w.outsiders, func(o *server) bool { return o == s })
 	s.stop()
-	w.network.crashed(s)
+	w.network.onCrash(s)
 }
 
 // outsiderHost is the prefix of the host names of outsiders.
@@ -60,7 +60,7 @@ const outsiderHost = "stranger"
 // is none. Outsiders that share a node table reach each other, whatever the address.
 func (s *server) machineAt(id zxid.ServerID, address string) *server {
 	if strings.HasPrefix(address, copyHost) {
-		return s.w.copyAt(id)
+		return s.w.diskCloneOf(id)
 	}
 	for _, o := range s.w.outsiders {
 		if o.id == id && (address == o.defaultRow().ElectionAddress() || s.outsider != 0 && &s.table[0] == &o.table[0]) {
@@ -70,7 +70,7 @@ func (s *server) machineAt(id zxid.ServerID, address string) *server {
 	if strings.HasPrefix(address, outsiderHost) {
 		return nil
 	}
-	if t := s.w.network.twins; t.dialsFormer(s, id, address) {
+	if t := s.w.network.twins; t.dialReachesOldMachine(s, id, address) {
 		return t.former
 	}
 	if address == s.w.lostAddress {

@@ -33,7 +33,7 @@ func (n *network) partition(r *rand.Rand) {
 	default: // both
 	}
 	count := zxid.ServerID(len(n.w.servers))
-	cutter := cutter{
+	cutter := partitionRule{
 		shape:  shape(r.IntN(shapes)),
 		oneWay: r.IntN(3) == 0,
 		count:  count,
@@ -45,7 +45,7 @@ func (n *network) partition(r *rand.Rand) {
 	}
 	for a := zxid.ServerID(1); a <= count; a++ {
 		for b := zxid.ServerID(1); b <= count; b++ {
-			if a == b || !cutter.cuts(a, b) {
+			if a == b || !cutter.dropsBetween(a, b) {
 				continue
 			}
 			for _, p := range which {
@@ -55,7 +55,7 @@ func (n *network) partition(r *rand.Rand) {
 	}
 }
 
-type cutter struct {
+type partitionRule struct {
 	shape       shape
 	oneWay      bool
 	count       zxid.ServerID
@@ -63,8 +63,8 @@ type cutter struct {
 	group       []bool
 }
 
-// cuts reports whether messages from a to b are lost.
-func (c *cutter) cuts(a, b zxid.ServerID) bool {
+// dropsBetween reports whether messages from a to b are lost.
+func (c *partitionRule) dropsBetween(a, b zxid.ServerID) bool {
 	apart := c.group[a] && !c.group[b] || !c.oneWay && c.group[b] && !c.group[a]
 	switch c.shape {
 	case oneAlone:

@@ -12,10 +12,10 @@ import (
 // is the reason for the pause after it.
 type pauses [flowcontrol.Reasons][flowcontrol.Reasons]int
 
-// notePause checks how a step of the connection has ended.
-func (sock *socket) notePause(next worker.Next) {
+// checkPause checks how a step of the connection has ended.
+func (sock *socket) checkPause(next worker.Next) {
 	w := sock.c.w
-	reason := sock.conn.Paused()
+	reason := sock.conn.PauseReason()
 	if (next.State == worker.Parked) != (reason != flowcontrol.None) || (next.At != 0) != reason.Rule().Timed {
 		w.fail("the connection of client %d ends a step with %+v, but its pause is %q (every-pause-ends)", sock.c.n, next, reason)
 	}

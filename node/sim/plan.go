@@ -22,8 +22,8 @@ func FaultKinds() (kinds []string) {
 	return kinds
 }
 
-// plan chooses the faults of a run.
-func (w *World) plan() []Fault {
+// planFaults chooses the faults of a run.
+func (w *World) planFaults() []Fault {
 	r := w.randomStream(3)
 	var kinds []string
 	for _, k := range FaultKinds() {
@@ -97,7 +97,7 @@ func (w *World) plan() []Fault {
 
 // schedulePlan schedules the planned faults whose numbers are in the given list, or all faults if the list is nil.
 func (w *World) schedulePlan(keep []int) {
-	w.planned = w.plan()
+	w.planned = w.planFaults()
 	for i, f := range w.planned {
 		if keep != nil && !slices.Contains(keep, i) {
 			continue

@@ -13,9 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// puller is a continuous backup. It copies snapshots and records with wire.OpCopy, from whichever server it is connected to.
+// backupWorkload is a continuous backup. It copies snapshots and records with wire.OpCopy, from whichever server it is connected to.
 // It must get only what is committed, without a gap, and no server may tell it that its history is another one.
-type puller struct {
+type backupWorkload struct {
 	c        *client
 	at       entry              // the last record that it has
 	lacksLog bool               // it needs a snapshot, because a server has removed the records after that one
@@ -25,21 +25,21 @@ type puller struct {
 	records, snapshots int // how many it has copied
 }
 
-// maybeStartPuller does not choose at random, so that the other seeds still produce the same runs.
-func (w *World) maybeStartPuller() {
+// maybeStartBackup does not choose at random, so that the other seeds still produce the same runs.
+func (w *World) maybeStartBackup() {
 	if w.seed%8 != 2 || w.params.clients == 1 || w.mode == Lasting {
 		return
 	}
 	c := w.newConnectingClient(len(w.clients)+len(w.others), operatorAddress)
 	c.timeoutMs = patientTimeoutMs
-	w.puller = &puller{c: c}
+	w.puller = &backupWorkload{c: c}
 	c.user = w.puller
 	w.others = append(w.others, c)
 }
 
-func (p *puller) begin() { p.wanted, p.file = wire.SnapshotEntry{}, nil }
+func (p *backupWorkload) begin() { p.wanted, p.file = wire.SnapshotEntry{}, nil }
 
-func (p *puller) next() {
+func (p *backupWorkload) next() {
 	if len(p.c.calls) > 0 {
 		return
 	}
@@ -57,7 +57,7 @@ func (p *puller) next() {
 	p.c.send(&call{kind: "copy", onReply: onReply}, wire.OpCopy, q.Append(nil))
 }
 
-func (p *puller) onReply(part wire.CopyPart, code wire.ErrorCode, r *wire.Reader) {
+func (p *backupWorkload) onReply(part wire.CopyPart, code wire.ErrorCode, r *wire.Reader) {
 	w := p.c.w
 	if code == wire.ErrNoNode || code == wire.ErrSystem { // files may be removed, or damaged
 		p.begin()
@@ -85,13 +85,13 @@ func (p *puller) onReply(part wire.CopyPart, code wire.ErrorCode, r *wire.Reader
 	}
 }
 
-func (p *puller) checkCommitted(e entry) {
-	if e.zxid != 0 && !p.c.w.check.order.holds(e) {
+func (p *backupWorkload) checkCommitted(e entry) {
+	if e.zxid != 0 && !p.c.w.check.order.contains(e) {
 		p.c.w.fail("a backup got %s, which is not committed", e.zxid)
 	}
 }
 
-func (p *puller) addRecords(data []byte) {
+func (p *backupWorkload) addRecords(data []byte) {
 	raw, _ := s2.Decode(nil, data) // without it, there are no records
 	records, err := record.DecodeAll(raw, nil)
 	if err != nil || len(records) == 0 {
@@ -117,7 +117,7 @@ func (f memoryFile) Size() (int64, error) { return f.Reader.Size(), nil }
 func (memoryFile) Close() error { return nil }
 
 // readSnapshot ignores a file that is unreadable, because its server may not have found the damage yet.
-func (p *puller) readSnapshot() {
+func (p *backupWorkload) readSnapshot() {
 	defer p.begin()
 	reader, err := snapshot.OpenFile(memoryFile{bytes.NewReader(p.file)}, zxid.Zxid(p.wanted.Zxid))
 	if err != nil {

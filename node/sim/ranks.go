@@ -22,20 +22,20 @@ const (
 
 var departures = []departure{calledElection, killedLeader, stoppedLeader}
 
-// maybeCheckRanks checks the rule at the end of a run. All servers have just restarted, so none remembers a failure of another.
-func (w *World) maybeCheckRanks(r *rand.Rand) {
+// maybeCheckElectionRanking checks the rule at the end of a run. All servers have just restarted, so none remembers a failure of another.
+func (w *World) maybeCheckElectionRanking(r *rand.Rand) {
 	if w.err != nil || len(w.copies) > 0 || !w.awaitServing(w.servers, r) {
 		return
 	}
 	w.run(2_000_000) // until the election penalties from the restart have expired
-	w.requireHighestWins(departures[r.IntN(len(departures))], r)
+	w.requireHighestRankWinsElection(departures[r.IntN(len(departures))], r)
 }
 
-// requireHighestWins makes the leader depart, and checks which server leads next. It returns false if the rule did not
+// requireHighestRankWinsElection makes the leader depart, and checks which server leads next. It returns false if the rule did not
 // apply, because the servers' logs differed, or because the others could not form a quorum without the leader.
-func (w *World) requireHighestWins(how departure, r *rand.Rand) bool {
+func (w *World) requireHighestRankWinsElection(how departure, r *rand.Rand) bool {
 	var leader *server
-	w.atLeader(func(s *server) { leader = s })
+	w.withLeader(func(s *server) { leader = s })
 	if leader == nil || w.err != nil {
 		return false
 	}
@@ -52,7 +52,7 @@ func (w *World) requireHighestWins(how departure, r *rand.Rand) bool {
 	}
 
 	w.network.keepsElectionOrder = true
-	w.depart(leader, how, voters[r.IntN(len(voters))])
+	w.endLeadership(leader, how, voters[r.IntN(len(voters))])
 	next := w.awaitSuccessor(level)
 	w.network.keepsElectionOrder = false
 	if highest := voters[len(voters)-1]; next != nil && next != highest {
@@ -61,18 +61,18 @@ func (w *World) requireHighestWins(how departure, r *rand.Rand) bool {
 	return next != nil
 }
 
-// depart ends a server's leadership in the given way. For calledElection, the argument 'asked' is the server to which
+// endLeadership ends a server's leadership in the given way. For calledElection, the argument 'asked' is the server to which
 // the operator sends the request.
-func (w *World) depart(leader *server, how departure, asked *server) {
+func (w *World) endLeadership(leader *server, how departure, asked *server) {
 	w.trace("leader %d goes by %s", leader.id, how)
 	end := func() {
 		leader.stop()
 		leader.fs.Kill()
-		w.network.crashed(leader)
+		w.network.onCrash(leader)
 	}
 	switch how {
 	case calledElection:
-		asked.operate(func(r *replica.Replica) { r.CallElection() })
+		asked.runInLoop(func(r *replica.Replica) { r.CallElection() })
 	case killedLeader:
 		end()
 	case stoppedLeader:

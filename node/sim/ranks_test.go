@@ -20,7 +20,7 @@ func levelCluster(seed uint64, servers int) *World {
 	w.params.slowKind = ""
 	w.build()
 	w.conditions = conditions{}
-	w.clients[0].user = idleUser{}
+	w.clients[0].user = idleWorkload{}
 	w.awaitServing(w.servers, w.randomStream(8))
 	w.run(2_000_000)
 	return w
@@ -29,7 +29,7 @@ func levelCluster(seed uint64, servers int) *World {
 // handTo makes a server the leader, and lets the others catch up.
 func (w *World) handTo(t *testing.T, id zxid.ServerID) {
 	t.Helper()
-	w.leader().operate(func(r *replica.Replica) { r.HandOver(id) })
+	w.leader().runInLoop(func(r *replica.Replica) { r.TransferLeadership(id) })
 	w.await(t, "the hand-over", func() bool { return w.leader() == w.servers[id-1] })
 	w.run(500_000)
 }
@@ -45,7 +45,7 @@ func TestHighestNumberLeadsNext(t *testing.T) {
 				for range rounds {
 					w.handTo(t, zxid.ServerID(1+r.IntN(servers)))
 					w.network.delayMax = []int64{1_000, 10_000}[r.IntN(2)] // so that some servers notice late
-					if w.requireHighestWins(how, r) {
+					if w.requireHighestRankWinsElection(how, r) {
 						checked++
 					}
 					w.run(1_000_000)
@@ -67,7 +67,7 @@ func TestCalledElectionWaitsForTheLastWrite(t *testing.T) {
 		highest.frozen = true
 		w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", onReply: w.clients[0].expect()})
 		w.await(t, "the commit", func() bool { return w.leader().core().Committed() > before })
-		w.leader().operate(func(r *replica.Replica) { r.CallElection() })
+		w.leader().runInLoop(func(r *replica.Replica) { r.CallElection() })
 		w.run(100_000)
 		highest.unfreezeDisk()
 		require.Equal(t, highest.id, w.awaitSuccessor(highest.core().Last()).id)
@@ -81,7 +81,7 @@ func TestCalledElectionPassesOverAFrozenDisk(t *testing.T) {
 	w.servers[2].frozen = true
 	w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", onReply: w.clients[0].expect()})
 	w.await(t, "the commit", func() bool { return w.leader().core().Committed() > before })
-	w.leader().operate(func(r *replica.Replica) { r.CallElection() })
+	w.leader().runInLoop(func(r *replica.Replica) { r.CallElection() })
 	took := w.await(t, "server 2 leads", func() bool { return w.leader() == w.servers[1] })
 	require.Less(t, took, int64(1_000_000))
 }

@@ -67,7 +67,7 @@ func (r syncingReader) next() {
 }
 
 // startReaderAndWriter adds a syncingReader and a probe at these servers, and makes all other clients idle.
-func (w *World) startReaderAndWriter(t *testing.T, readsAt, writesAt *server) (reader *client, writer *probe) {
+func (w *World) startReaderAndWriter(t *testing.T, readsAt, writesAt *server) (reader *client, writer *probeWriter) {
 	t.Helper()
 	w.clientsIdle = true
 	reader = w.clientOf(readsAt)
@@ -91,8 +91,8 @@ func TestSyncSeesWhatAnotherPairHasCommitted(t *testing.T) {
 	far := w.followers()[0]
 	near := w.followers()[1]
 	w.conditions.oneWayUs = map[direction]int64{{leader.id, far.id}: 100_000, {far.id, leader.id}: 100_000}
-	w.conditions.syncUs = make([]int64, len(w.servers))
-	w.conditions.syncUs[near.id-1] = 600_000
+	w.conditions.fsyncUs = make([]int64, len(w.servers))
+	w.conditions.fsyncUs[near.id-1] = 600_000
 	reader, _ := w.startReaderAndWriter(t, near, far)
 	w.awaitReplies(t, []*client{reader})
 }
@@ -111,8 +111,8 @@ func TestSyncWaitsInAMinority(t *testing.T) {
 			w.network.cut[leaderPort][direction{s.id, lost.id}] = true
 			w.network.cut[leaderPort][direction{lost.id, s.id}] = true
 		}
-		s.operate(func(r *replica.Replica) { r.Core().Leave("the test says so") })
-		s.takeAdvice(s == next, next.id)
+		s.runInLoop(func(r *replica.Replica) { r.Core().Leave("the test says so") })
+		s.forceElectionResult(s == next, next.id)
 	}
 	w.await(t, "a new leader", next.core().CanPropose)
 	before := writer.writes
@@ -122,6 +122,6 @@ func TestSyncWaitsInAMinority(t *testing.T) {
 	}
 	w.await(t, "the old leader steps down", func() bool { return !old.core().IsLeader() })
 	w.network.dead[electionPort] = false
-	w.heal()
+	w.endFaults()
 	w.awaitReplies(t, []*client{reader})
 }

@@ -11,21 +11,21 @@ import (
 // recoverySecondsMax is how many simulated seconds a cluster may take to recover after the faults.
 const recoverySecondsMax = 60
 
-// finish ends the faults and checks that the cluster recovers.
-func (w *World) finish() {
+// endFaultsAndCheckRecovery ends the faults and checks that the cluster recovers.
+func (w *World) endFaultsAndCheckRecovery() {
 	if w.err != nil {
 		return
 	}
 	w.trace("faults stop")
 	w.faulty = false
-	w.retireFormer()
-	w.healedAt = w.network.clearAt()
+	w.stopReplacedMachine()
+	w.healedAt = w.network.lastDelayedArrival()
 	w.network.dead = [portCount]bool{}
-	w.heal()
+	w.endFaults()
 	r := w.randomStream(8)
 	healthy := w.servers
 	if w.mode == Liveness {
-		healthy = w.breakOthers(r)
+		healthy = w.breakAllButQuorum(r)
 	}
 	for _, s := range healthy {
 		s.resume()
@@ -38,7 +38,7 @@ func (w *World) finish() {
 		return
 	}
 	if w.params.editsTables && w.mode != Liveness {
-		w.settleTables(w.randomStream(12))
+		w.rollOutSameTable(w.randomStream(12))
 		w.maybeMoveServer(w.randomStream(85))
 		w.replaceMachine(w.randomStream(54))
 	}
@@ -48,12 +48,12 @@ func (w *World) finish() {
 	} else {
 		probe := w.startProbe(healthy)
 		w.requireReplies(healthy, probe)
-		w.requireHiddenRestart(w.randomStream(66))
-		w.requireLeavingInTime(w.randomStream(67))
+		w.requireTransparentRestart(w.randomStream(66))
+		w.requireSidecarLeavesIsolatedServer(w.randomStream(67))
 		w.requireCleanDrain(w.randomStream(42))
 		w.runSingleFault(probe, w.randomStream(53))
 	}
-	w.settle(healthy)
+	w.awaitConvergence(healthy)
 	if w.err == nil {
 		w.check.checkFinalState(healthy)
 	}
@@ -67,17 +67,17 @@ func (w *World) finish() {
 		w.restartAll(healthy, r)
 	}
 	if len(healthy) == len(w.servers) {
-		w.maybeCheckRanks(w.randomStream(87))
+		w.maybeCheckElectionRanking(w.randomStream(87))
 	}
 }
 
 // requireReplies runs a cluster that has recovered. It must commit a write, answer its clients, and keep its leader.
-func (w *World) requireReplies(healthy []*server, probe *probe) {
+func (w *World) requireReplies(healthy []*server, probe *probeWriter) {
 	clear(w.slowness)
 	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
 	w.faultFree, w.faultFreeSince = true, w.sched.now
-	w.requireHiddenFailover(w.randomStream(15))
+	w.requireTransparentFailover(w.randomStream(15))
 	w.run(5_000_000)
 	w.faultFree = false
 	for _, id := range w.check.deposed[before:] {
@@ -138,9 +138,9 @@ func (w *World) awaitServingWith(healthy []*server, r *rand.Rand, run func(us in
 	return false
 }
 
-// breakOthers chooses servers that form a quorum of every configuration in force, and breaks all
+// breakAllButQuorum chooses servers that form a quorum of every configuration in force, and breaks all
 // others for good. It returns the healthy servers.
-func (w *World) breakOthers(r *rand.Rand) []*server {
+func (w *World) breakAllButQuorum(r *rand.Rand) []*server {
 	w.run(3_000_000) // let crashed servers restart and configurations settle
 	excluded := make(map[*server]bool)
 	for _, i := range r.Perm(len(w.servers)) {
@@ -221,8 +221,8 @@ func (w *World) pauseForever(s *server, r *rand.Rand) {
 	})
 }
 
-// settle stops the clients and waits until all healthy servers have the same state.
-func (w *World) settle(healthy []*server) {
+// awaitConvergence stops the clients and waits until all healthy servers have the same state.
+func (w *World) awaitConvergence(healthy []*server) {
 	for _, c := range slices.Concat(w.clients, w.others) {
 		c.stopped = true
 	}

@@ -31,8 +31,8 @@ func (w *World) replaceMachine(r *rand.Rand) {
 	w.trace("the machine of server %d is replaced by %s", lost.id, row.Host)
 	lost.stop()
 	lost.fs = lost.fs.Crash(r)
-	w.network.crashed(lost)
-	t := w.newMachine(lost, w.randomStream(55))
+	w.network.onCrash(lost)
+	t := w.newReplacementMachine(lost, w.randomStream(55))
 	byCommand := r.IntN(2) == 0
 	if byCommand {
 		t.replacement.table = edited
@@ -49,22 +49,22 @@ func (w *World) replaceMachine(r *rand.Rand) {
 		w.interruptReplacement(t)
 	}
 	if w.awaitVote(t.replacement, edited) && w.awaitServing(w.servers, r) && r.IntN(4) > 0 {
-		w.bringBackFormer(t)
+		w.restartReplacedMachine(t)
 	}
-	w.retireFormer()
+	w.stopReplacedMachine()
 	if w.err == nil {
 		w.awaitServing(w.servers, r)
 	}
 }
 
 // interruptReplacement starts the lost machine at a random moment during its replacement, and lets it run for a while.
-func (w *World) interruptReplacement(t *twins) {
+func (w *World) interruptReplacement(t *replacementPair) {
 	w.run(t.r.Int64N(1_000_000))
 	t.former.start()
 	w.run(t.r.Int64N(3_000_000))
 	t.former.stop()
 	t.former.fs.Kill()
-	w.network.crashed(t.former)
+	w.network.onCrash(t.former)
 }
 
 // awaitVote runs until the members match the given node table, and the data directory of s holds the vote of its server
@@ -79,7 +79,7 @@ func (w *World) awaitVote(s *server, edited table) bool {
 			return true
 		}
 		if s.joins && !sameMembers(cfg.Members, edited) {
-			w.atLeader(func(leader *server) { leader.askForMembers([]string{s.row().Line()}, nil) })
+			w.withLeader(func(leader *server) { leader.submitReconfig([]string{s.row().Line()}, nil) })
 		}
 		w.run(1_000_000)
 	}
@@ -87,24 +87,24 @@ func (w *World) awaitVote(s *server, edited table) bool {
 	return false
 }
 
-// bringBackFormer starts the lost machine again, and restarts its replacement. The former machine must stay out of the
+// restartReplacedMachine starts the lost machine again, and restarts its replacement. The former machine must stay out of the
 // cluster, and must not lock the replacement out (rule votes-belong-to-directories).
-func (w *World) bringBackFormer(t *twins) {
+func (w *World) restartReplacedMachine(t *replacementPair) {
 	former, replacement := t.former, t.replacement
 	w.trace("the former server %d returns", former.id)
 	former.start()
 	w.run(t.r.Int64N(2_000_000))
 	replacement.stop()
 	replacement.fs.Kill()
-	w.network.crashed(replacement)
+	w.network.onCrash(replacement)
 	w.run(2_000_000 + t.r.Int64N(2_000_000))
 	if w.err != nil {
 		return
 	}
 	// A former machine that no longer claims a vote has stored the membership change. It then looks like a new data
 	// directory, so the check does not apply.
-	if former.engine.VotesAsOf() != 0 {
-		w.checkKeptOut(t)
+	if former.engine.LastConfigZxidAsVoter() != 0 {
+		w.checkReplacedMachineRefused(t)
 	}
 	replacement.start()
 	for second := 0; w.err == nil && !replacement.serving(); second++ {
@@ -115,13 +115,13 @@ func (w *World) bringBackFormer(t *twins) {
 	}
 }
 
-// checkKeptOut checks that a replaced machine serves no clients, and that operators learn of it.
-func (w *World) checkKeptOut(t *twins) {
+// checkReplacedMachineRefused checks that a replaced machine serves no clients, and that operators learn of it.
+func (w *World) checkReplacedMachineRefused(t *replacementPair) {
 	if t.former.serving() {
 		w.fail("the former server %d serves clients (votes-belong-to-directories)", t.former.id)
 	}
 	isAboutIt := func(o diagnosis.Observation) bool { return o.Code == diagnosis.ReplacedRuns }
-	namesIt := func(s *server) bool { return s.up && slices.ContainsFunc(s.engine.Observations(), isAboutIt) }
+	namesIt := func(s *server) bool { return s.up && slices.ContainsFunc(s.engine.Problems(), isAboutIt) }
 	if !t.oldRelease && !slices.ContainsFunc(w.servers, namesIt) {
 		w.fail("no server reports that the former server %d runs (votes-belong-to-directories)", t.former.id)
 	}

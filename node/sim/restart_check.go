@@ -30,7 +30,7 @@ func (ch *checker) checkRestart(s *server, st *replica.State, rec *zab.Recovered
 	// The log is superseded if a leader's snapshot has replaced it. Its last records were then never committed, and may
 	// be gone.
 	superseded := st.Zxid != 0 && !ch.contains(required, found[0])
-	if want := required.last(); want.zxid > st.Zxid && !found.holds(want) && !superseded {
+	if want := required.last(); want.zxid > st.Zxid && !found.contains(want) && !superseded {
 		ch.w.fail("server %d lost %s, which was durable; its log ends with %s (durable-before-heard)",
 			s.id, want.zxid, found.last().zxid)
 	}
@@ -45,7 +45,7 @@ func (ch *checker) checkRestart(s *server, st *replica.State, rec *zab.Recovered
 	}
 	ch.checkRecoveredPositions(s, found, rec)
 	ch.checkRecoveredMembers(s, rec)
-	l.restarted(found[0], rec)
+	l.resetAfterRestart(found[0], rec)
 }
 
 // checkRecoveredPositions checks the log positions that a restarted server reports. The argument 'found' begins with

@@ -32,9 +32,9 @@ type server struct {
 	fs  *vfs.Memory
 	run uint64 // changes with every start and stop, which cancels the events scheduled for the previous process
 
-	outsider int // 0 for servers of this cluster; outsiders are numbered from 1, see startOutsiders
+	outsider int // 0 for servers of this cluster; outsiders are numbered from 1, see startServersOfOtherCluster
 
-	isCopy bool // an outsider that runs from a copy of a server's disk; see startStaging
+	isCopy bool // an outsider that runs from a copy of a server's disk; see startClusterOnCopiedDisks
 	isPod  bool // like a Kubernetes pod, it sends no node table, and the members do not follow its table
 
 	// State that outlives the process.
@@ -94,7 +94,7 @@ func (s *server) options() engine.Options {
 		Self: s.w.engineMember(zab.Member{
 			ID:      s.id,
 			Voter:   !s.row().Observer,
-			Vote:    s.w.vote(s.id),
+			Vote:    s.w.voteOf(s.id),
 			Address: s.row().String(),
 		}),
 		Joining:         s.joins,
@@ -107,7 +107,7 @@ func (s *server) options() engine.Options {
 		SnapshotBytes:   1 << 30,
 		ScrubPause:      2 * time.Second,
 		Fail:            s.onFatalError,
-		Observer:        s,
+		Hooks:           s,
 		Replica: replica.Options{
 			ElectionTiming: election.DefaultTiming(),
 			ExpiryGranule:  50,
@@ -140,7 +140,7 @@ func (s *server) options() engine.Options {
 		o.Replica.Reconfig.Address = s.defaultRow().String()
 	}
 	if s.outsider != 0 {
-		o.Observer = nil
+		o.Hooks = nil
 	}
 	for _, m := range s.table {
 		o.Members = append(o.Members, s.w.engineMember(m))
@@ -179,7 +179,7 @@ func (s *server) start() {
 	s.syncFailed = false
 	d, recovered, rec, found, err := disk.Open(s.diskOptions())
 	if s.power.happened {
-		s.dieInWrite()
+		s.crashDuringWrite()
 		return
 	}
 	if err != nil {
@@ -223,10 +223,10 @@ func (s *server) clientOptions() clients.Options {
 	if err != nil {
 		s.w.fail("authentication: %v", err)
 	}
-	boot := s.disk.Boot()
+	boot := s.disk.BootCount()
 	return clients.Options{
 		Server:   s.id,
-		IDs:      clients.LocalIDs(s.id, s.disk.Identity().Incarnation, boot),
+		IDs:      clients.LocalSessionIDBase(s.id, s.disk.Identity().Incarnation, boot),
 		Auth:     providers,
 		Files:    s.engine,
 		Settings: treeSettings,
@@ -248,7 +248,7 @@ func (s *server) clientOptions() clients.Options {
 		CostlySteps:   1,
 		Senders:       s.w.params.senders,
 		LocalSessions: clients.LocalSessions{Enabled: s.w.params.localSessions, Upgrade: true},
-		Operators:     auth.Operators{netip.MustParsePrefix(operatorAddress + "/32")},
+		Operators:     auth.AdminAddresses{netip.MustParsePrefix(operatorAddress + "/32")},
 		Log:           zerolog.Nop(),
 	}
 }
@@ -294,7 +294,7 @@ func (s *server) diskOptions() disk.Options {
 		SnapshotsKept: snapshotsKept,
 		ImageNodes:    s.w.params.imageNodes,
 		HistoryBytes:  s.historyBytes(),
-		Room:          s.diskSpaceOptions(),
+		DiskSpace:     s.diskSpaceOptions(),
 	}
 }
 
@@ -305,13 +305,13 @@ func (s *server) onStartFailure(err error) {
 	s.w.trace("server %d does not start: %v", s.id, err)
 	switch {
 	case s.isCopy:
-		s.copyFailed(err)
+		s.onDiskCloneFailed(err)
 	case s.damaged:
 		s.unusable = true
 		r := s.w.randomStream(uint64(s.id)<<20 | s.run)
 		s.w.sched.after(1_000_000, func() { s.w.repair(s, r) })
 		s.fs = s.fs.Crash(r)
-	case s.failSyncs || vfs.Lacks(err):
+	case s.failSyncs || vfs.IsExhausted(err):
 		s.failSyncs = false
 		s.fs = s.fs.Crash(s.w.diskRand)
 		s.w.restartLater(s, 1_000_000)
@@ -328,7 +328,7 @@ func (s *server) onFatalError(err error) {
 	case errors.As(err, &learned):
 		s.later(0, func() { s.restartAs(learned.host) })
 	case s.isCopy:
-		s.copyFailed(err)
+		s.onDiskCloneFailed(err)
 	case s.power.happened: // the end of the current step handles it
 	case errors.As(err, &table):
 		// This server bootstrapped the cluster alone, the cluster grew, and then the server lost its disk. An operator
@@ -358,7 +358,7 @@ func (s *server) stop() {
 	s.run++
 	s.power.armed = false
 	for _, sock := range s.sockets {
-		sock.serverGone()
+		sock.onServerExit()
 	}
 }
 
@@ -401,17 +401,17 @@ func (s *server) resume() {
 
 func (s *server) paused() bool { return s.pausedUntil > s.w.sched.now }
 
-// operate runs f on the event loop, as an operator's request does.
-func (s *server) operate(f func(*replica.Replica)) {
+// runInLoop runs f on the event loop, as an operator's request does.
+func (s *server) runInLoop(f func(*replica.Replica)) {
 	if s.up {
-		s.engine.Do(f)
+		s.engine.RunInLoop(f)
 	}
 }
 
-// takeAdvice stands in for the result of an election; see mode Oracle. It tells the server either to lead, or to follow
+// forceElectionResult stands in for the result of an election; see mode Oracle. It tells the server either to lead, or to follow
 // the server with the given number.
-func (s *server) takeAdvice(lead bool, to zxid.ServerID) {
-	s.operate(func(r *replica.Replica) {
+func (s *server) forceElectionResult(lead bool, to zxid.ServerID) {
+	s.runInLoop(func(r *replica.Replica) {
 		core := r.Core()
 		if core.Role() != zab.Looking || !core.Voter() && lead {
 			return

@@ -46,7 +46,7 @@ func (ch *checker) checkLeases(s *server) {
 			continue
 		}
 		const roundingUs = 10
-		if start := ch.w.sched.now + s.until(sock.conn.LeaseStart()); start > reportedAt+roundingUs {
+		if start := ch.w.sched.now + s.microsecondsUntil(sock.conn.LeaseStart()); start > reportedAt+roundingUs {
 			ch.w.fail("server %d counts the lease of client %d from %.6f s, but the last report reached a leader at %.6f s "+
 				"(leave-before-expiry)", s.id, c.n, float64(start)/1e6, float64(reportedAt)/1e6)
 		}
@@ -76,13 +76,13 @@ func (ch *checker) checkAllReported(s *server) {
 // exchange is a request that was answered: when it was sent, and when the reply arrived.
 type exchange struct{ sent, answered int64 }
 
-// noteExchange checks what a reply tells a client about its session.
+// checkSessionAfterReply checks what a reply tells a client about its session.
 //
 // A request that was sent well after the session had expired must get no reply. And the reply to a sync must prove what
 // lock holders rely on (design note "The leader confirms that a lock is still held"): the leader has heard of all
 // requests that were answered at least a quarter of the timeout before the sync was sent. The election of a new leader
 // counts too, because a new leader gives the session a full timeout.
-func (c *client) noteExchange(q *call) {
+func (c *client) checkSessionAfterReply(q *call) {
 	ch, quarter := c.w.check, int64(c.timeoutMs)*1000/4
 	if at, expired := ch.expiredAt[uint64(c.session)]; expired && q.sentAt > at+quarter && !c.conn.excusedByStall(q.sentAt) {
 		c.w.fail("server %d answers a %s that client %d sent %.3f s after its session had expired (answer-only-with-a-loop-token)",
@@ -144,7 +144,7 @@ func (ch *checker) checkSilentSessionsExpire() {
 	if w.mode == Lasting {
 		allowance = 15_000_000 // the record may wait behind large values and slow disks
 	}
-	w.atLeader(func(s *server) {
+	w.withLeader(func(s *server) {
 		if s.broken {
 			return
 		}

@@ -14,7 +14,7 @@ func TestReturningServerKeepsItsLog(t *testing.T) {
 		other := w.servers[int(away.id)%len(w.servers)]
 		w.isolate(away)
 		w.await(t, "the log is long", func() bool { return other.disk.LogBytesAfter(away.core().Last()) > 60_000 })
-		w.heal()
+		w.endFaults()
 		goal := other.state.Applied()
 		w.await(t, "it has caught up", func() bool { return away.serving() && away.state.Applied() >= goal })
 		require.Zero(t, w.check.snapshots, name)

@@ -10,7 +10,7 @@ import (
 // smallest, and the number of runs that it tried.
 func Shrink(seed uint64, o Options, report func(runs int, o Options)) (Options, int) {
 	first := Run(seed, o)
-	want := signature(first.Err)
+	want := failureSignature(first.Err)
 	s := &shrinking{seed: seed, want: want, report: report, best: o}
 	s.best.Clients = first.Clients
 	if s.best.Keep == nil {
@@ -55,7 +55,7 @@ func (s *shrinking) try(change func(*Options)) bool {
 	o.Keep = slices.Clone(o.Keep)
 	change(&o)
 	s.runs++
-	if r := Run(s.seed, o); r.Err == nil || signature(r.Err) != s.want {
+	if r := Run(s.seed, o); r.Err == nil || failureSignature(r.Err) != s.want {
 		return false
 	}
 	s.best = o
@@ -80,8 +80,8 @@ func (s *shrinking) dropFaults() {
 
 var numbers = regexp.MustCompile(`0x[0-9a-f]+|[0-9a-f]*[0-9][0-9a-f]*`)
 
-// signature returns the message of a failure without its numbers.
-func signature(err error) string {
+// failureSignature returns the message of a failure without its numbers.
+func failureSignature(err error) string {
 	if err == nil {
 		return ""
 	}

@@ -26,7 +26,7 @@ type sidecar struct {
 	movedAt int64  // when a server last accepted a move
 
 	breaksIn int // its connection breaks after this many more bytes from the server
-	course
+	steeringState
 	sidecarHistory
 }
 
@@ -62,14 +62,14 @@ func (c *client) ledgerOptions() conntrack.Options {
 	return o
 }
 
-// offer begins a connection of a client that has a sidecar.
-func (c *client) offer(request wire.ConnectRequest) {
+// connectThroughSidecar begins a connection of a client that has a sidecar.
+func (c *client) connectThroughSidecar(request wire.ConnectRequest) {
 	sc := &sidecar{c: c, request: request, breaksIn: c.w.bytesUntilBreak()}
 	c.sidecar = sc
-	sc.use(c.conn, conntrack.Offer(request))
+	sc.useSocket(c.conn, conntrack.Offer(request))
 }
 
-func (sc *sidecar) use(sock *socket, hello []byte) {
+func (sc *sidecar) useSocket(sock *socket, hello []byte) {
 	sock.reader = sc
 	sc.sock = sock
 	sc.reply = nil
@@ -83,8 +83,8 @@ func (sc *sidecar) nowMs() int64 { return sc.c.w.sched.now / 1000 }
 // sidecar has not noticed.
 func (sc *sidecar) hasClient() bool { return sc.c.sidecar == sc }
 
-// searches reports whether there is a sidecar, and it has no server.
-func (sc *sidecar) searches() bool { return sc != nil && sc.search != nil }
+// isLookingForServer reports whether there is a sidecar, and it has no server.
+func (sc *sidecar) isLookingForServer() bool { return sc != nil && sc.search != nil }
 
 // fromClient takes the client's bytes.
 func (sc *sidecar) fromClient(b []byte) {
@@ -126,9 +126,9 @@ func (sc *sidecar) onBytes(sock *socket, b []byte) {
 		frame := sc.reply[:n]
 		b = sc.reply[n:]
 		if sc.ledger == nil {
-			sc.open(frame, b)
+			sc.onConnectResponse(frame, b)
 		} else {
-			sc.greet(frame)
+			sc.onResumeResponse(frame)
 		}
 	}
 	if sc.sock != sock || sock.clientGone {
@@ -141,9 +141,9 @@ func (sc *sidecar) onBytes(sock *socket, b []byte) {
 	}
 }
 
-// open handles the reply to the client's connect request. If the server does not support moves, the sidecar steps
+// onConnectResponse handles the reply to the client's connect request. If the server does not support moves, the sidecar steps
 // aside, and the client uses the socket directly.
-func (sc *sidecar) open(frame, rest []byte) {
+func (sc *sidecar) onConnectResponse(frame, rest []byte) {
 	c := sc.c
 	l, reply := conntrack.Open(sc.request, frame, c.ledgerOptions(), sc.nowMs())
 	if l == nil {
@@ -156,8 +156,8 @@ func (sc *sidecar) open(frame, rest []byte) {
 	sc.ledger = l
 	sc.home = sc.sock.s
 	c.onBytes(c.conn, reply)
-	sc.inspect()
-	sc.provoke()
+	sc.checkIfShouldMove()
+	sc.injectRareFaults()
 }
 
 func (sc *sidecar) relayReplies(b []byte) {
@@ -192,20 +192,20 @@ func (sc *sidecar) onDisconnect(sock *socket) {
 		return
 	case sc.search != nil:
 		sc.release()
-		sc.askNextServer()
+		sc.tryNextServer()
 		return
 	}
 	if sc.hasClient() {
-		if mayHaveForgotten := sc.ledger.Moving() && !c.w.remembersEnough(); !mayHaveForgotten {
+		if mayHaveForgotten := sc.ledger.Moving() && !c.w.hasEnoughResultHistory(); !mayHaveForgotten {
 			c.checkDisconnect(sock)
 		}
 		c.w.check.droppedConns = append(c.w.check.droppedConns, droppedConn{sock: sock, session: c.session})
 	}
 	sc.lost = sock.s
 	sc.lostByDrain = sock.s.drainResult != nil
-	sc.lostLate = sock.endsLate()
+	sc.lostLate = sock.mayDetectLossLate()
 	sc.release()
-	sc.move()
+	sc.failOver()
 }
 
 // release closes the connection to the server.
@@ -216,8 +216,8 @@ func (sc *sidecar) release() {
 	}
 }
 
-// move looks for another server, for as long as the ledger allows.
-func (sc *sidecar) move() {
+// failOver looks for another server, for as long as the ledger allows.
+func (sc *sidecar) failOver() {
 	w := sc.c.w
 	untilMs, why := sc.ledger.Lose(sc.nowMs())
 	if why != conntrack.None {
@@ -232,15 +232,15 @@ func (sc *sidecar) move() {
 			sc.giveUp(conntrack.NoServer)
 		}
 	})
-	sc.askNextServer()
+	sc.tryNextServer()
 }
 
-func (sc *sidecar) askNextServer() {
+func (sc *sidecar) tryNextServer() {
 	w, s := sc.c.w, sc.search
-	for to := sc.choose(); to != nil; to = sc.choose() {
+	for to := sc.chooseServer(); to != nil; to = sc.chooseServer() {
 		s.tried = append(s.tried, to)
 		if sock := sc.c.dial(to); sock != nil {
-			sc.use(sock, sc.ledger.Hello())
+			sc.useSocket(sock, sc.ledger.Hello())
 			return
 		}
 	}
@@ -251,36 +251,36 @@ func (sc *sidecar) askNextServer() {
 	s.tried = nil
 	w.sched.after(searchPauseUs, func() {
 		if sc.search == s {
-			sc.askNextServer()
+			sc.tryNextServer()
 		}
 	})
 }
 
-// mayAsk reports whether the sidecar tries a server. While faults happen, its probes may be out of date.
-func (sc *sidecar) mayAsk(s *server) bool {
+// mayTryServer reports whether the sidecar tries a server. While faults happen, its probes may be out of date.
+func (sc *sidecar) mayTryServer(s *server) bool {
 	if !s.up || sc.c.isCutOff() {
 		return false
 	}
 	return sc.c.w.faulty || sc.hasClient() && s.resultBytes() > 0 && s.drainResult == nil && !s.paused()
 }
 
-// greet handles a server's reply to the request to resume the connection.
-func (sc *sidecar) greet(frame []byte) {
+// onResumeResponse handles a server's reply to the request to resume the connection.
+func (sc *sidecar) onResumeResponse(frame []byte) {
 	c, sock := sc.c, sc.sock
 	if !sc.ledger.Greet(frame) {
 		sc.search.refused = append(sc.search.refused, sock.s)
 		sc.release()
-		sc.askNextServer()
+		sc.tryNextServer()
 		return
 	}
 	c.w.trace("the sidecar of client %d moves to server %d", c.n, sock.s.id)
 	sc.search = nil
 	sc.movedAt = c.w.sched.now
-	sc.beginCalm()
+	sc.beginCooldown()
 	if sc.hasClient() {
 		c.conn = sock
 		c.w.check.sessionMoved(c, c.w.check.committed.zxid)
-		if l, isListener := c.user.(*listener); isListener {
+		if l, isListener := c.user.(*watchWorkload); isListener {
 			l.noteServer(sock.s)
 		}
 	}

@@ -24,7 +24,7 @@ type sidecarHistory struct {
 	unanswered []appliedWrite // the applied writes whose replies the client has not got, in order
 
 	holdsLock   bool // the client has seen on this connection that it holds the lock, and has not begun to release it
-	lostLate    bool // see socket.endsLate
+	lostLate    bool // see socket.mayDetectLossLate
 	lostByDrain bool
 	outlives    bool // its session has expired, and its server has an excuse for not having closed the connection
 	mustLast    bool // the current test has only a single fault, which the connection must survive
@@ -37,8 +37,8 @@ type appliedWrite struct {
 	reply   []byte
 }
 
-// hasLedger reports whether the client's connection goes through a sidecar that can move it to another server.
-func (c *client) hasLedger() bool { return c.sidecar != nil && c.sidecar.ledger != nil }
+// hasResumableConnection reports whether the client's connection goes through a sidecar that can move it to another server.
+func (c *client) hasResumableConnection() bool { return c.sidecar != nil && c.sidecar.ledger != nil }
 
 // noteAttach notes that a server has applied a transaction that gives a session to a connection.
 func (ch *checker) noteAttach(s *server, session uint64, connection request) {
@@ -119,8 +119,8 @@ func (sock *socket) isStalled() bool {
 	return sock.excusedByStall(now) || s.isStalled(eventLoop) || now-s.resumedAt <= 100_000+3*s.w.slowness[s.id-1]
 }
 
-// endsLate reports whether a sidecar that loses this connection now may have less time left than its ledger counts on.
-func (sock *socket) endsLate() bool {
+// mayDetectLossLate reports whether a sidecar that loses this connection now may have less time left than its ledger counts on.
+func (sock *socket) mayDetectLossLate() bool {
 	if sock.ended {
 		return sock.endedStalled || sock.repliesDelayed
 	}
@@ -131,21 +131,21 @@ func (sock *socket) endsLate() bool {
 // of its server from the client.
 func (sc *sidecar) checkExpiry() {
 	c := sc.c
-	if sc.searches() && !sc.lostLate {
+	if sc.isLookingForServer() && !sc.lostLate {
 		c.w.fail("session %x has expired, but client %d is still connected to its sidecar (leave-before-expiry)", uint64(c.session), c.n)
 	}
 	sc.outlives = true
 }
 
-// checkOnlyHolder checks a client that has just seen itself as the holder of the lock. No earlier holder behind a
+// checkMutualExclusion checks a client that has just seen itself as the holder of the lock. No earlier holder behind a
 // sidecar may still believe that it holds the lock.
-func (c *client) checkOnlyHolder() {
+func (c *client) checkMutualExclusion() {
 	for _, o := range c.w.clients {
-		if o.hasLedger() && o.sidecar.holdsLock && !o.sidecar.outlives && !o.closing && o.lock.held && o.lock.token < c.lock.token {
+		if o.hasResumableConnection() && o.sidecar.holdsLock && !o.sidecar.outlives && !o.closing && o.lock.held && o.lock.token < c.lock.token {
 			c.w.fail("clients %d and %d both hold the lock (leave-before-expiry)", o.n, c.n)
 		}
 	}
-	if c.hasLedger() && !c.lock.busy {
+	if c.hasResumableConnection() && !c.lock.busy {
 		c.sidecar.holdsLock = true
 	}
 }
@@ -175,15 +175,15 @@ func (c *client) mayHaveRefusedWrite() bool {
 		slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == malformedCreate })
 }
 
-// requireHiddenRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions
+// requireTransparentRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions
 // must get all their replies, on the same connections.
-func (w *World) requireHiddenRestart(r *rand.Rand) {
-	if w.err != nil || w.mode == Liveness || !w.remembersEnough() {
+func (w *World) requireTransparentRestart(r *rand.Rand) {
+	if w.err != nil || w.mode == Liveness || !w.hasEnoughResultHistory() {
 		return
 	}
 	patient := slices.DeleteFunc(slices.Concat(w.clients, w.others), func(c *client) bool {
 		renews := slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == renewal })
-		return !c.hasLedger() || c.timeoutMs < patientTimeoutMs || c.closing || renews || c.tenancy().mayStay()
+		return !c.hasResumableConnection() || c.timeoutMs < patientTimeoutMs || c.closing || renews || c.tenancy().mayBeUnmovable()
 	})
 	if len(patient) == 0 {
 		return
@@ -203,7 +203,7 @@ func (w *World) requireHiddenRestart(r *rand.Rand) {
 	}
 	w.run(r.Int64N(3_000))
 	began := w.sched.now
-	w.takeAway(victim, r)
+	w.killOrTerminate(victim, r)
 	w.run(failoverUsMax + 500_000)
 	for _, sc := range sidecars {
 		sc.mustLast = false
@@ -219,9 +219,9 @@ func (w *World) requireHiddenRestart(r *rand.Rand) {
 	}
 }
 
-// takeAway ends a server as SIGKILL or SIGTERM does. Sometimes the server first hangs for long enough that the sidecars
+// killOrTerminate ends a server as SIGKILL or SIGTERM does. Sometimes the server first hangs for long enough that the sidecars
 // of busy clients notice.
-func (w *World) takeAway(s *server, r *rand.Rand) {
+func (w *World) killOrTerminate(s *server, r *rand.Rand) {
 	kind := r.IntN(4)
 	w.trace("server %d is taken away, kind %d", s.id, kind)
 	s.broken = true
@@ -239,13 +239,13 @@ func (w *World) takeAway(s *server, r *rand.Rand) {
 	}
 	s.stop()
 	s.fs.Kill()
-	w.network.crashed(s)
+	w.network.onCrash(s)
 }
 
-// requireLeavingInTime picks a client that has a sidecar, and cuts both the client and its server off from a healthy
+// requireSidecarLeavesIsolatedServer picks a client that has a sidecar, and cuts both the client and its server off from a healthy
 // cluster. The sidecar must disconnect the client before the session expires. This needs a healthy cluster: during
 // other faults the session would rarely expire on time, so a sidecar that waits too long would go unnoticed.
-func (w *World) requireLeavingInTime(r *rand.Rand) {
+func (w *World) requireSidecarLeavesIsolatedServer(r *rand.Rand) {
 	c := w.clientToCutOff(r)
 	if c == nil || w.err != nil || w.mode == Liveness || !w.quorumWithout(map[*server]bool{c.conn.s: true}) {
 		return
@@ -255,8 +255,8 @@ func (w *World) requireLeavingInTime(r *rand.Rand) {
 	w.cutOff(c, r.IntN(2) == 0)
 	w.run(c.cutOffUntil - w.sched.now)
 	s.broken = false
-	w.healedAt = w.network.clearAt()
-	w.heal()
+	w.healedAt = w.network.lastDelayedArrival()
+	w.endFaults()
 	w.run(1_000_000) // let the connections that are still closing finish
 	if w.err == nil {
 		w.awaitServing(w.servers, r)

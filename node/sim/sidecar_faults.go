@@ -48,7 +48,7 @@ func (w *World) chooseSidecars() {
 	p.driftMax = min(p.driftMax, sidecarDriftMax)
 }
 
-func (w *World) remembersEnough() bool {
+func (w *World) hasEnoughResultHistory() bool {
 	return w.params.sidecars.resultBytes == ampleResultBytes && w.params.replays.historyBytes == ampleHistoryBytes
 }
 
@@ -116,14 +116,14 @@ func (sc *sidecar) breakConnection() {
 	w.sched.after(w.sidecarRand.Int64N(5_000), func() { sc.onDisconnect(sock) })
 }
 
-// provoke repeatedly creates situations that random breaks would hardly ever produce.
-func (sc *sidecar) provoke() {
+// injectRareFaults repeatedly creates situations that random breaks would hardly ever produce.
+func (sc *sidecar) injectRareFaults() {
 	c, r := sc.c, sc.c.w.sidecarRand
 	c.w.sched.after(r.Int64N(3_000_000), func() {
-		if !c.w.faulty || !sc.hasClient() || c.user != user(c) {
+		if !c.w.faulty || !sc.hasClient() || c.user != workload(c) {
 			return
 		}
-		sc.provoke()
+		sc.injectRareFaults()
 		if c.closing || c.createdPaths < len(c.paths()) || c.isCutOff() || sc.ledger.Moving() {
 			return
 		}
@@ -133,8 +133,8 @@ func (sc *sidecar) provoke() {
 		case 1:
 			sc.abandon()
 		case 2:
-			c.readOwn(false)
-			c.setOwn()
+			c.readOwnZnode(false)
+			c.setOwnZnode()
 			sc.breakConnection()
 		}
 	})
@@ -151,7 +151,7 @@ func (sc *sidecar) breakAfterRefusedWrite() {
 			c.w.fail("client %d: a %s has succeeded (moves-are-invisible)", c.n, q.kind)
 		}
 	}})
-	c.setOwn()
+	c.setOwnZnode()
 	sc.breakConnection()
 }
 
@@ -165,7 +165,7 @@ func (sc *sidecar) abandon() {
 	}
 	c.w.trace("client %d leaves its sidecar behind", c.n)
 	sock.clientGone = true
-	c.setOwn()
+	c.setOwnZnode()
 	c.sidecar = nil
 	c.onDisconnect(sock)
 	const raceUs = 2_000
@@ -191,7 +191,7 @@ func (w *World) cutOffSidecar(_ *server, r *rand.Rand) {
 func (w *World) clientToCutOff(r *rand.Rand) (c *client) {
 	for _, i := range r.Perm(len(w.clients)) {
 		o := w.clients[i]
-		if o.hasLedger() && o.waitsForever && o.timeoutMs < patientTimeoutMs && (c == nil || o.sidecar.holdsLock) {
+		if o.hasResumableConnection() && o.waitsForever && o.timeoutMs < patientTimeoutMs && (c == nil || o.sidecar.holdsLock) {
 			c = o
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/sidecar/steering"
 )
 
-// course is the part of a sidecar's state that package steering needs to decide when and where to move the connection.
-type course struct {
+// steeringState is the part of a sidecar's state that package steering needs to decide when and where to move the connection.
+type steeringState struct {
 	home, lost    *server
 	waitsSinceMs  int64 // since when it has waited for a reply; 0 if its server owes none
 	receivedAtMs  int64
@@ -17,10 +17,10 @@ type course struct {
 
 const inspectIntervalUs = 100_000
 
-// choose returns the next server of a search, or nil.
-func (sc *sidecar) choose() *server {
+// chooseServer returns the next server of a search, or nil.
+func (sc *sidecar) chooseServer() *server {
 	servers := slices.DeleteFunc(slices.Clone(sc.c.w.servers), func(s *server) bool {
-		return slices.Contains(sc.search.tried, s) || slices.Contains(sc.search.refused, s) || !sc.mayAsk(s)
+		return slices.Contains(sc.search.tried, s) || slices.Contains(sc.search.refused, s) || !sc.mayTryServer(s)
 	})
 	var candidates []steering.Candidate
 	for _, s := range servers {
@@ -38,12 +38,12 @@ func (sc *sidecar) beginWait() {
 	}
 }
 
-func (sc *sidecar) beginCalm() {
+func (sc *sidecar) beginCooldown() {
 	sc.calmSinceMs = sc.nowMs()
 	sc.returnDelayMs = steering.ReturnDelayMs(sc.c.w.sidecarRand)
 }
 
-func (sc *sidecar) wait() steering.Wait {
+func (sc *sidecar) waitState() steering.Wait {
 	w := steering.Wait{TimeoutMs: int64(sc.c.timeoutMs), MayMove: sc.ledger.MayMove(sc.nowMs())}
 	if sc.waitsSinceMs != 0 {
 		w.SilentMs = sc.nowMs() - sc.waitsSinceMs
@@ -54,8 +54,8 @@ func (sc *sidecar) wait() steering.Wait {
 	return w
 }
 
-// inspect checks periodically whether the sidecar should move its connection.
-func (sc *sidecar) inspect() {
+// checkIfShouldMove checks periodically whether the sidecar should move its connection.
+func (sc *sidecar) checkIfShouldMove() {
 	sc.c.w.sched.after(inspectIntervalUs, func() {
 		if sc.ended {
 			return
@@ -64,16 +64,16 @@ func (sc *sidecar) inspect() {
 			sc.beginWait()
 		}
 		switch {
-		case sc.searches():
-		case sc.wait().NeedsSurvey():
-			sc.survey()
+		case sc.isLookingForServer():
+		case sc.waitState().NeedsSurvey():
+			sc.probeServers()
 			return
 		// A sidecar returns to its first server only while faults happen, because the final checks must know which
 		// clients each server has.
 		case sc.sock.s != sc.home && sc.c.w.faulty:
-			sc.considerReturn()
+			sc.maybeReturnToPreferredServer()
 		}
-		sc.inspect()
+		sc.checkIfShouldMove()
 	})
 }
 
@@ -88,21 +88,21 @@ func (sc *sidecar) probeResult(s *server) steering.Answer {
 	return steering.Alive
 }
 
-func (sc *sidecar) survey() {
+func (sc *sidecar) probeServers() {
 	sock := sc.sock
 	own, best := sc.probeResult(sock.s), steering.Silent
 	for _, s := range sc.c.w.servers {
 		best = max(best, sc.probeResult(s))
 	}
-	sc.c.w.sched.after(sc.wait().SurveyMs()*1000, func() {
-		if sc.sock == sock && sc.wait().Leaves(max(own, sc.probeResult(sock.s)), best) {
-			sc.leave()
+	sc.c.w.sched.after(sc.waitState().SurveyMs()*1000, func() {
+		if sc.sock == sock && sc.waitState().Leaves(max(own, sc.probeResult(sock.s)), best) {
+			sc.leaveServer()
 		}
-		sc.inspect()
+		sc.checkIfShouldMove()
 	})
 }
 
-func (sc *sidecar) considerReturn() {
+func (sc *sidecar) maybeReturnToPreferredServer() {
 	if !sc.home.up {
 		sc.calmSinceMs = sc.nowMs()
 	}
@@ -113,11 +113,11 @@ func (sc *sidecar) considerReturn() {
 		Surplus:   1,
 	}
 	if a.Returns(sc.probeResult(sc.sock.s), sc.probeResult(sc.home)) && sc.ledger.AtRest(sc.nowMs()) {
-		sc.leave()
+		sc.leaveServer()
 	}
 }
 
-func (sc *sidecar) leave() {
+func (sc *sidecar) leaveServer() {
 	sc.c.w.trace("the sidecar of client %d leaves server %d", sc.c.n, sc.sock.s.id)
 	sc.sock.hangUp()
 	sc.onDisconnect(sc.sock)

@@ -50,11 +50,11 @@ func TestPingsBehindAHeldWriteKeepTheSession(t *testing.T) {
 	for _, s := range w.servers {
 		s.frozen = s != leader
 	}
-	c.setOwn()
-	c.readOwn(false)
-	c.setOwn()
+	c.setOwnZnode()
+	c.readOwnZnode(false)
+	c.setOwnZnode()
 	w.run(c.timeoutUs() * 3 / 2)
-	w.heal()
+	w.endFaults()
 	w.awaitIdle(t, c)
 	require.True(t, c.sidecar == before, "the client has lost its connection")
 }
@@ -112,7 +112,7 @@ func patientSidecar(t *testing.T) (*World, *client) {
 func TestSidecarLeavesAHungServerAndReturns(t *testing.T) {
 	w, c := patientSidecar(t)
 	c.home.pause(w.sched.now + c.timeoutUs()/2)
-	c.readBank()
+	c.checkAccountsSumToZero()
 	tookUs := w.await(t, "an answer", func() bool { return len(c.calls) == 0 })
 	require.Less(t, tookUs, c.timeoutUs()/3, "an idle client would have given up")
 	require.True(t, c.conn.s != c.home)
@@ -133,7 +133,7 @@ func TestSidecarOutlastsAnOutageOfItsNetwork(t *testing.T) {
 	before := c.conn
 	c.cutOffUntil = w.sched.now + c.timeoutUs()/2
 	c.conn.delayReplies(c.timeoutUs() * 6 / 10) // TCP sends again only after new connections work
-	c.readBank()
+	c.checkAccountsSumToZero()
 	w.awaitIdle(t, c)
 	require.True(t, c.conn == before, "it has left its server")
 }

@@ -132,7 +132,7 @@ func TestFullDisks(t *testing.T) {
 	}
 	leader := func() (leader *server) {
 		t.Helper()
-		w.atLeader(func(s *server) { leader = s })
+		w.withLeader(func(s *server) { leader = s })
 		if leader == nil || w.err != nil {
 			report(t, Result{Err: fmt.Errorf("no server leads: %w", w.err), Trace: w.lines})
 		}
@@ -140,7 +140,7 @@ func TestFullDisks(t *testing.T) {
 	}
 	w.run(5_000_000)
 	for _, s := range w.servers {
-		s.fs.SetCapacity(s.fs.Used())
+		s.fs.SetCapacity(s.fs.UsedBytes())
 	}
 	w.run(20_000_000) // writes fill the segments, and wait
 	last, before := leader(), 0

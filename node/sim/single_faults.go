@@ -14,15 +14,15 @@ import (
 // (docs/develop/guarantees.md).
 
 // runSingleFault chooses a single-fault test and runs it.
-func (w *World) runSingleFault(p *probe, r *rand.Rand) {
+func (w *World) runSingleFault(p *probeWriter, r *rand.Rand) {
 	if w.err != nil || w.mode == Liveness {
 		return
 	}
 	w.run(500_000) // give the clients time to return to a server that was stopped
-	tests := []func(*server, *probe, *rand.Rand){w.loseLeader, w.loseLeader, w.stallFollowersDisks, w.flood, w.nearlyTimeOut}
-	w.atLeader(func(leader *server) { tests[r.IntN(len(tests))](leader, p, r) })
+	tests := []func(*server, *probeWriter, *rand.Rand){w.loseLeader, w.loseLeader, w.stallFollowersDisks, w.floodWithWrites, w.idleUntilNearlyExpired}
+	w.withLeader(func(leader *server) { tests[r.IntN(len(tests))](leader, p, r) })
 	w.faultFree, w.mustStayConnected, w.clientsIdle = false, false, false
-	w.heal()
+	w.endFaults()
 	w.healedAt = w.sched.now
 	if w.err == nil {
 		w.awaitServing(w.servers, r)
@@ -33,7 +33,7 @@ func (w *World) runSingleFault(p *probe, r *rand.Rand) {
 const failoverUsMax = 1_500_000
 
 // loseLeader kills, isolates, freezes or stalls the leader. The clients of the other servers must not notice, and writes must go on.
-func (w *World) loseLeader(leader *server, p *probe, r *rand.Rand) {
+func (w *World) loseLeader(leader *server, p *probeWriter, r *rand.Rand) {
 	if !w.quorumWithout(map[*server]bool{leader: true}) {
 		return
 	}
@@ -55,7 +55,7 @@ func (w *World) loseLeader(leader *server, p *probe, r *rand.Rand) {
 	case 0:
 		leader.stop()
 		leader.fs.Kill()
-		w.network.crashed(leader)
+		w.network.onCrash(leader)
 	case 1:
 		w.network.cutOff(leader, true, true, electionPort, leaderPort)
 	case 2:
@@ -73,7 +73,7 @@ func (w *World) loseLeader(leader *server, p *probe, r *rand.Rand) {
 
 // stallFollowersDisks makes all writes wait, while the leader keeps hearing a quorum. No session is in danger, so no client may lose
 // its connection.
-func (w *World) stallFollowersDisks(leader *server, _ *probe, _ *rand.Rand) {
+func (w *World) stallFollowersDisks(leader *server, _ *probeWriter, _ *rand.Rand) {
 	// Skip runs in which the leader may use up its epoch's counter. While it renews its epoch, it can confirm nothing
 	// without the followers' disks.
 	if w.params.counterLimit < 1<<31 {
@@ -90,16 +90,16 @@ func (w *World) stallFollowersDisks(leader *server, _ *probe, _ *rand.Rand) {
 	w.run(3_500_000)
 }
 
-// flood keeps so many writes in flight that no server is ever done with applying them. Syncs must be answered
+// floodWithWrites keeps so many writes in flight that no server is ever done with applying them. Syncs must be answered
 // nevertheless.
-func (w *World) flood(_ *server, p *probe, _ *rand.Rand) {
+func (w *World) floodWithWrites(_ *server, p *probeWriter, _ *rand.Rand) {
 	w.trace("a client floods the servers")
 	w.clientsIdle = true
 	w.run(1_000_000)
 	usual := w.params.applyUs
 	w.params.applyUs = 5_000
 	reader := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
-	reader.user, reader.candidates = syncer{reader}, w.servers
+	reader.user, reader.candidates = syncWorkload{reader}, w.servers
 	w.others = append(w.others, reader)
 	p.inFlight = 16
 	w.faultFree, w.faultFreeSince = true, w.sched.now
@@ -108,15 +108,15 @@ func (w *World) flood(_ *server, p *probe, _ *rand.Rand) {
 	w.params.applyUs = usual
 }
 
-// nearlyTimeOut makes clients stay silent for nearly their whole session timeouts. The timeouts are deliberately not
+// idleUntilNearlyExpired makes clients stay silent for nearly their whole session timeouts. The timeouts are deliberately not
 // multiples of the interval at which servers report active sessions. The sessions must not expire.
-func (w *World) nearlyTimeOut(_ *server, _ *probe, r *rand.Rand) {
+func (w *World) idleUntilNearlyExpired(_ *server, _ *probeWriter, r *rand.Rand) {
 	w.trace("clients doze")
 	w.faultFree, w.faultFreeSince = true, w.sched.now
 	var silent []*client
 	for range 8 {
 		c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
-		c.user, c.candidates, c.pingsManually = lateUser{c}, w.servers, true
+		c.user, c.candidates, c.pingsManually = justInTimeWorkload{c}, w.servers, true
 		c.timeoutMs = minSessionMs + r.Int32N(250)
 		silent = append(silent, c)
 		w.others = append(w.others, c)
@@ -130,13 +130,13 @@ func (w *World) nearlyTimeOut(_ *server, _ *probe, r *rand.Rand) {
 	}
 }
 
-// lateUser is a user who sends each request just in time.
-type lateUser struct{ c *client }
+// justInTimeWorkload is a user who sends each request just in time.
+type justInTimeWorkload struct{ c *client }
 
 // lateMarginUs is enough for a request and its report to arrive.
 const lateMarginUs = 60_000
 
-func (u lateUser) begin() {
+func (u justInTimeWorkload) begin() {
 	c := u.c
 	sock := c.conn
 	// Creating an ephemeral znode turns a local session into a global one.
@@ -151,31 +151,31 @@ func (u lateUser) begin() {
 	c.w.sched.after(c.timeoutUs()-lateMarginUs, wake)
 }
 
-func (lateUser) next() {}
+func (justInTimeWorkload) next() {}
 
-// probe is a user who connects only to healthy servers that serve, and writes all the time.
-type probe struct {
+// probeWriter is a user who connects only to healthy servers that serve, and writes all the time.
+type probeWriter struct {
 	c        *client
 	inFlight int // how many writes it keeps in flight; with more than one, it sends the next as soon as one is answered
 	writes   int // the number of writes that were answered
 }
 
-func (w *World) startProbe(healthy []*server) *probe {
-	p := &probe{c: w.newConnectingClient(len(w.clients)+len(w.others), clientAddress), inFlight: 1}
+func (w *World) startProbe(healthy []*server) *probeWriter {
+	p := &probeWriter{c: w.newConnectingClient(len(w.clients)+len(w.others), clientAddress), inFlight: 1}
 	p.c.user, p.c.candidates, p.c.timeoutMs = p, healthy, 18_000
 	w.others = append(w.others, p.c)
 	return p
 }
 
-func (p *probe) begin() {}
+func (p *probeWriter) begin() {}
 
-func (p *probe) next() {
+func (p *probeWriter) next() {
 	for c := p.c; c.hasSession && len(c.calls) < p.inFlight; {
-		c.create("/probe", wire.FlagPersistent, &call{kind: "probe", onReply: p.written})
+		c.create("/probe", wire.FlagPersistent, &call{kind: "probe", onReply: p.onWriteReply})
 	}
 }
 
-func (p *probe) written(q *call, h wire.ReplyHeader, r *wire.Reader) {
+func (p *probeWriter) onWriteReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	p.c.expect(wire.ErrNodeExists)(q, h, r)
 	p.c.checkWriteOrder(q, h)
 	p.writes++
@@ -186,7 +186,7 @@ func (p *probe) written(q *call, h wire.ReplyHeader, r *wire.Reader) {
 
 // awaitWrite runs until the probe has got the reply to one more write. It fails the run if that takes longer than the
 // given number of microseconds.
-func (w *World) awaitWrite(p *probe, us int64) {
+func (w *World) awaitWrite(p *probeWriter, us int64) {
 	before, end := p.writes, w.sched.now+us+p.c.pauseUsMax()
 	for w.err == nil && p.writes == before {
 		if w.sched.now > end {
@@ -196,12 +196,12 @@ func (w *World) awaitWrite(p *probe, us int64) {
 	}
 }
 
-// syncer is a user who asks for one sync after the other.
-type syncer struct{ c *client }
+// syncWorkload is a user who asks for one sync after the other.
+type syncWorkload struct{ c *client }
 
-func (syncer) begin() {}
+func (syncWorkload) begin() {}
 
-func (s syncer) next() {
+func (s syncWorkload) next() {
 	if len(s.c.calls) == 0 {
 		s.c.send(&call{kind: "sync", onReply: s.c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
 	}

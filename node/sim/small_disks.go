@@ -32,7 +32,7 @@ func (s *server) diskSpaceOptions() diskspace.Options {
 	}
 	space := func(string) diskspace.Space {
 		capacity := s.fs.Capacity()
-		return diskspace.Space{Free: max(0, capacity-s.fs.Used()) + disks.hiddenBytes, Size: capacity}
+		return diskspace.Space{Free: max(0, capacity-s.fs.UsedBytes()) + disks.hiddenBytes, Size: capacity}
 	}
 	return diskspace.Options{Space: space, WindowBytes: int64(s.w.params.windowBytes)}
 }
@@ -46,34 +46,34 @@ func (w *World) fillDisk(s *server, r *rand.Rand) {
 	case 1:
 		if s.up && s.disk.NewestSnapshot() != 0 && w.canLoseDirectory(s) {
 			if size, _ := s.fs.Stat(s.disk.NewestSnapshotFile()); size > 0 {
-				w.flip(s, s.disk.NewestSnapshotFile(), r.Int64N(size))
+				w.flipBit(s, s.disk.NewestSnapshotFile(), r.Int64N(size))
 			}
 		}
 	}
-	s.fs.SetCapacity(s.fs.Used() + r.Int64N(1<<10))
+	s.fs.SetCapacity(s.fs.UsedBytes() + r.Int64N(1<<10))
 	w.sched.after(1_000_000+r.Int64N(6_000_000), func() { s.fs.SetCapacity(1 << 40) })
 }
 
-// delayRemoval stalls the worker that reads the snapshot which stays. The log may go on in the meantime, but a flood must not take
+// stallPurge stalls the worker that reads the snapshot which stays. The log may go on in the meantime, but a flood must not take
 // the space of the next snapshot.
-func (s *server) delayRemoval(verifier *task) {
+func (s *server) stallPurge(verifier *task) {
 	us := s.w.params.smallDisks.verifyUs
-	before := s.disk.Logged().Bytes
+	before := s.disk.LogCounts().Bytes
 	verifier.stalledUntil = s.w.sched.now + us
 	s.w.sched.after(us-1, func() {
 		if !s.up || s.run != verifier.run {
 			return
 		}
-		if grown := s.disk.Logged().Bytes - before; grown > segmentBytes {
+		if grown := s.disk.LogCounts().Bytes - before; grown > segmentBytes {
 			s.w.fail("the log of server %d has grown by %d bytes during a removal, which is more than a segment", s.id, grown)
 		}
 	})
 	s.w.sched.after(us, s.continueSteps)
 }
 
-// noteRemoval is called before a file is removed. If that is a snapshot which the settings would keep, a later one must be
+// beforeFileRemoval is called before a file is removed. If that is a snapshot which the settings would keep, a later one must be
 // good (rule keep-good-snapshots).
-func (s *server) noteRemoval(name string) {
+func (s *server) beforeFileRemoval(name string) {
 	z, isSnapshot := snapshot.ParseName(path.Base(name))
 	if !isSnapshot || !s.w.params.smallDisks.watched || s.newerSnapshots(z) >= snapshotsKept {
 		return

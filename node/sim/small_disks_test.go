@@ -114,7 +114,7 @@ func (l *leaker) finishLeak(t *testing.T) {
 			require.True(t, exists, "server %d lacks %s", s.id, leakPath(i))
 		}
 	}
-	w.finish()
+	w.endFaultsAndCheckRecovery()
 	report(t, Result{Err: w.err, Trace: w.lines})
 }
 
@@ -181,9 +181,9 @@ func TestAFullDiskKeepsTheLastGoodSnapshot(t *testing.T) {
 	}
 	require.Equal(t, 2, s.newerSnapshots(0))
 	w.faulty = true
-	w.flip(s, s.disk.NewestSnapshotFile(), 560)
-	s.fs.SetCapacity(s.fs.Used())
-	l.do(t, wire.OpSetData, "a full disk", s.engine.WaitsForSpace)
+	w.flipBit(s, s.disk.NewestSnapshotFile(), 560)
+	s.fs.SetCapacity(s.fs.UsedBytes())
+	l.do(t, wire.OpSetData, "a full disk", s.engine.WaitsForDiskSpace)
 	w.crash(s, w.diskRand)
 	s.fs.SetCapacity(1 << 30)
 	w.faulty = false
@@ -204,7 +204,7 @@ func TestSlowRemovalsKeepTheLeader(t *testing.T) {
 	for enough := w.removals + 14; w.removals < enough; {
 		l.do(t, wire.OpSetData, "overwrites", func() bool {
 			for _, s := range w.servers {
-				require.Zero(t, s.engine.StuckFor(), "the log of server %d stands still", s.id)
+				require.Zero(t, s.engine.DiskStuckFor(), "the log of server %d stands still", s.id)
 			}
 			return l.written > 100
 		})
@@ -266,7 +266,7 @@ func (l *leaker) fillWithLog(t *testing.T, s *server) {
 	l.do(t, wire.OpSetData, "a snapshot of the whole tree", func() bool { return l.written > 100 })
 	foreign, err := s.fs.Open(s.disk.NewestSnapshotFile())
 	require.NoError(t, err)
-	isFull := func() bool { return s.engine.WaitsForSpace() && s.engine.StuckFor() > 5*time.Second }
+	isFull := func() bool { return s.engine.WaitsForDiskSpace() && s.engine.DiskStuckFor() > 5*time.Second }
 	l.do(t, wire.OpSetData, "a full disk", isFull)
 	require.NoError(t, foreign.Close())
 	l.do(t, wire.OpSetData, "a disk that is full of log", func() bool { return l.written > 0 && isFull() })

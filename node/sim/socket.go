@@ -82,7 +82,7 @@ func (c *client) dial(s *server) *socket {
 func (sock *socket) Step() worker.Next {
 	if sock.forwards {
 		sock.forwards, sock.awaitsInput = false, sock.hungUp || sock.closed
-		sock.conn.Forwarded(false)
+		sock.conn.OnProxyResult(false)
 	}
 	if sock.awaitsInput {
 		if len(sock.toServer) == 0 && !sock.hungUp && !sock.closed {
@@ -104,7 +104,7 @@ func (sock *socket) Step() worker.Next {
 		}
 	}
 	next := sock.conn.Step()
-	sock.notePause(next)
+	sock.checkPause(next)
 	switch next.State {
 	case worker.Input:
 		sock.awaitsInput = true
@@ -193,7 +193,7 @@ func (sock *socket) freeReceiveBuffer(n int) {
 	sock.unsent = sock.unsent[m:]
 	sock.deliver(b)
 	if len(sock.unsent) == 0 {
-		sock.conn.Sent(nil)
+		sock.conn.OnSendDone(nil)
 	}
 }
 
@@ -201,7 +201,7 @@ func (sock *socket) CloseWrite() { sock.end() }
 
 func (sock *socket) HungUp() bool { return sock.hungUp }
 
-func (sock *socket) Undelivered() int { return sock.undelivered }
+func (sock *socket) UndeliveredBytes() int { return sock.undelivered }
 
 // delayReplies holds up everything on its way to the client for a while.
 func (sock *socket) delayReplies(us int64) {
@@ -216,10 +216,10 @@ func (sock *socket) stopReading(us int64) {
 	sock.c.w.sched.after(us, func() { sock.freeReceiveBuffer(space) })
 }
 
-// shut closes the server's socket. If the client has sent anything that the server has not read, or sends anything
+// closeAtServer closes the server's socket. If the client has sent anything that the server has not read, or sends anything
 // later, the system resets the connection, and drops what it has not delivered. A simulated client could send at any
 // moment, so shut always drops the undelivered bytes.
-func (sock *socket) shut() {
+func (sock *socket) closeAtServer() {
 	sock.closed = true
 	sock.reset = sock.undelivered > 0
 	sock.end()
@@ -232,13 +232,13 @@ func (sock *socket) Forward([]byte, []string) {
 	sock.s.later(20_000, sock.task.wake)
 }
 
-func (sock *socket) Recall() { sock.task.wake() }
+func (sock *socket) StopForwarding() { sock.task.wake() }
 
 func (sock *socket) Close() {
 	if sock.closed {
 		return
 	}
-	sock.shut()
+	sock.closeAtServer()
 	if sock.awaitsInput {
 		sock.task.wake()
 	}
@@ -249,7 +249,7 @@ func (sock *socket) end() {
 		return
 	}
 	sock.ended = true
-	sock.leaseEnded = sock.leaseMayEnd()
+	sock.leaseEnded = sock.sessionLeaseMayHaveExpired()
 	sock.endedStalled = sock.isStalled()
 	drainResult := sock.s.drainResult
 	sock.atClient(func() {
@@ -262,9 +262,9 @@ func (sock *socket) end() {
 
 func (sock *socket) Wake() { sock.task.wake() }
 
-// serverGone closes the connection because the server's process has ended.
-func (sock *socket) serverGone() {
+// onServerExit closes the connection because the server's process has ended.
+func (sock *socket) onServerExit() {
 	if !sock.closed {
-		sock.shut()
+		sock.closeAtServer()
 	}
 }

@@ -73,7 +73,7 @@ func (w *World) readDuringATruncation(t *testing.T) bool {
 
 	// Its epoch record is committed without its disk, and then the last server returns.
 	w.plug(leader, donor)
-	if !w.stepUntil(leader.core().Serving) || leader.disk.Last() != surplus {
+	if !w.stepUntil(leader.core().Serving) || leader.disk.LastZxid() != surplus {
 		return false
 	}
 	w.network.heal()

@@ -46,7 +46,7 @@ func (sock *socket) excusedByStall(at int64) bool {
 // stallLoop stops the event loop of the leader or of another server, while its connections go on.
 func (w *World) stallLoop(s *server, r *rand.Rand) {
 	if r.IntN(2) == 0 {
-		w.atLeader(func(leader *server) { s = leader })
+		w.withLeader(func(leader *server) { s = leader })
 	}
 	s.stall(eventLoop, r.Int64N(8_000_000))
 }
@@ -92,10 +92,10 @@ func (s *server) isStalled(names ...string) bool {
 	return s.paused()
 }
 
-// holdUpLink delays the messages from one server to another, as a snapshot or a slow receiver does. Pings and pongs get through.
-func (w *World) holdUpLink(s *server, r *rand.Rand) {
+// delayLink delays the messages from one server to another, as a snapshot or a slow receiver does. Pings and pongs get through.
+func (w *World) delayLink(s *server, r *rand.Rand) {
 	d := direction{s.id, w.servers[r.IntN(len(w.servers))].id}
-	w.atLeader(func(leader *server) { d[1] = leader.id })
+	w.withLeader(func(leader *server) { d[1] = leader.id })
 	if r.IntN(2) == 0 {
 		d = direction{d[1], d[0]}
 	}

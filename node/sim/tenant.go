@@ -29,8 +29,8 @@ type tenancy struct {
 	versions map[string]int32 // by watched znode: the version that it has read, plus the number of events since
 }
 
-// mayStay reports whether a sidecar may be unable to move the connection.
-func (t tenancy) mayStay() bool { return t.logsIn || t.trespasses }
+// mayBeUnmovable reports whether a sidecar may be unable to move the connection.
+func (t tenancy) mayBeUnmovable() bool { return t.logsIn || t.trespasses }
 
 // tenancy returns the state of the connection if the client's user is a tenant, and otherwise the zero value.
 func (c *client) tenancy() tenancy {
@@ -91,8 +91,8 @@ func (t *tenant) begin() {
 	t.sendToken(team, credentialsOf(team).Begin(), []byte{})
 }
 
-// ask sends a request that must succeed.
-func (t *tenant) ask(kind string, op wire.OpCode, body []byte, then func(*wire.Reader)) {
+// sendExpectingSuccess sends a request that must succeed.
+func (t *tenant) sendExpectingSuccess(kind string, op wire.OpCode, body []byte, then func(*wire.Reader)) {
 	t.c.send(&call{kind: kind, onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		t.c.expect()(q, h, r)
 		then(r)
@@ -101,11 +101,11 @@ func (t *tenant) ask(kind string, op wire.OpCode, body []byte, then func(*wire.R
 
 func (t *tenant) logInWithDigest(user string) {
 	packet := wire.AuthPacket{Scheme: []byte("digest"), Auth: digestLoginOf(user)}
-	t.ask(loggingIn, wire.OpAuth, packet.Append(nil), func(*wire.Reader) { t.users = append(t.users, user) })
+	t.sendExpectingSuccess(loggingIn, wire.OpAuth, packet.Append(nil), func(*wire.Reader) { t.users = append(t.users, user) })
 }
 
 func (t *tenant) sendToken(user string, login sasl.ClientConversation, token []byte) {
-	t.ask(loggingIn, wire.OpSASL, (&wire.SASLToken{Token: token}).Append(nil), func(r *wire.Reader) {
+	t.sendExpectingSuccess(loggingIn, wire.OpSASL, (&wire.SASLToken{Token: token}).Append(nil), func(r *wire.Reader) {
 		switch next, done, err := login.Respond(r.Buffer()); {
 		case err != nil:
 			t.c.w.fail("client %d cannot log in: %v", t.c.n, err)
@@ -130,7 +130,7 @@ func (t *tenant) prepare() {
 	}
 	for _, path := range append(t.areasInUse(), "/vault") {
 		watch := wire.PathModeRequest{Path: []byte(path), Mode: int32(wire.WatchRecursive)}
-		t.ask("listen", wire.OpAddWatch, watch.Append(nil), func(*wire.Reader) { t.logsIn = false })
+		t.sendExpectingSuccess("listen", wire.OpAddWatch, watch.Append(nil), func(*wire.Reader) { t.logsIn = false })
 	}
 }
 
@@ -151,7 +151,7 @@ func (t *tenant) mayUse(path string) bool {
 	return slices.Contains(t.users, strings.TrimPrefix(path, vaults))
 }
 
-func (t *tenant) event(_ zxid.Zxid, r *wire.Reader) {
+func (t *tenant) onWatchEvent(_ zxid.Zxid, r *wire.Reader) {
 	var ev wire.WatcherEvent
 	ev.Decode(r)
 	path := string(ev.Path)

@@ -9,7 +9,7 @@ import (
 )
 
 func (t *tenant) requests() []func() {
-	return []func(){t.read, t.write, t.writeACL, t.askWhoAmI, t.meetQuota, t.useContainer, t.createWithTTL}
+	return []func(){t.read, t.write, t.writeACL, t.askWhoAmI, t.exceedQuota, t.useContainer, t.createWithTTL}
 }
 
 func (t *tenant) next() {
@@ -71,7 +71,7 @@ func (t *tenant) writeACL() {
 }
 
 func (t *tenant) askWhoAmI() {
-	t.ask("whoAmI", wire.OpWhoAmI, nil, func(r *wire.Reader) {
+	t.sendExpectingSuccess("whoAmI", wire.OpWhoAmI, nil, func(r *wire.Reader) {
 		var users []string
 		for range r.Int() {
 			scheme, user := string(r.Buffer()), string(r.Buffer())
@@ -86,7 +86,7 @@ func (t *tenant) askWhoAmI() {
 	})
 }
 
-func (t *tenant) meetQuota() {
+func (t *tenant) exceedQuota() {
 	length, want := quotaBytes, wire.OK
 	if t.oneIn(2) {
 		length, want = quotaBytes+1, wire.ErrQuotaExceeded
@@ -105,7 +105,7 @@ func (t *tenant) useContainer() {
 	container := wire.CreateRequest{Path: []byte(path), ACL: openACL, Flags: wire.FlagContainer}
 	child := wire.CreateRequest{Path: []byte(path + "/child"), ACL: openACL}
 	t.c.send(&call{kind: "container", onReply: t.c.expect()}, wire.OpCreateContainer, container.Append(nil))
-	t.ask("child", wire.OpCreate2, child.Append(nil), func(*wire.Reader) {
+	t.sendExpectingSuccess("child", wire.OpCreate2, child.Append(nil), func(*wire.Reader) {
 		t.c.send(&call{kind: "delete", onReply: t.c.expect()}, wire.OpDelete, (&wire.PathVersionRequest{Path: child.Path}).Append(nil))
 	})
 }

@@ -78,9 +78,9 @@ func (t tenants) authOptions() auth.Options {
 	return auth.Options{SASL: true, Policy: current}
 }
 
-func (t tenants) reaping() replica.Reaping {
+func (t tenants) reaping() replica.ReaperOptions {
 	if !t.present {
-		return replica.Reaping{}
+		return replica.ReaperOptions{}
 	}
-	return replica.Reaping{Interval: 500, PerMinute: 6000}
+	return replica.ReaperOptions{Interval: 500, PerMinute: 6000}
 }

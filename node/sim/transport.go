@@ -30,25 +30,25 @@ func (t *transport) Peers() []addressing.Contact { return t.peers }
 
 func (t *transport) SetPeers(peers []addressing.Contact) {
 	for _, p := range peers {
-		if !slices.Equal(t.addresses(p.ID), p.Places) {
+		if !slices.Equal(t.addresses(p.ID), p.Addresses) {
 			delete(t.tries, p.ID)
 		}
 	}
 	t.peers = peers
 }
 
-func (t *transport) Hears(id zxid.ServerID) bool {
+func (t *transport) IsConnected(id zxid.ServerID) bool {
 	_, ok := t.connected[id]
 	return ok
 }
 
-// KeepOpen does nothing, because silence closes no simulated connection.
-func (t *transport) KeepOpen(zxid.ServerID) {}
+// SendKeepAlive does nothing, because silence closes no simulated connection.
+func (t *transport) SendKeepAlive(zxid.ServerID) {}
 
-func (t *transport) addresses(id zxid.ServerID) []addressing.Place {
+func (t *transport) addresses(id zxid.ServerID) []addressing.PeerAddresses {
 	for _, p := range t.peers {
 		if p.ID == id {
-			return p.Places
+			return p.Addresses
 		}
 	}
 	return nil
@@ -63,12 +63,12 @@ func (t *transport) route(id zxid.ServerID) (string, *server) {
 	if len(addresses) == 0 {
 		return "", nil
 	}
-	address := addresses[t.tries[id]%len(addresses)].ServerAddress
+	address := addresses[t.tries[id]%len(addresses)].ElectionAddress
 	return address, t.s.machineAt(id, address)
 }
 
-// tryNext switches to a server's next address after a failure, unless it has already switched.
-func (t *transport) tryNext(id zxid.ServerID, failed string) {
+// tryNextAddress switches to a server's next address after a failure, unless it has already switched.
+func (t *transport) tryNextAddress(id zxid.ServerID, failed string) {
 	if t.tries == nil {
 		t.tries = make(map[zxid.ServerID]int)
 	}
@@ -96,7 +96,7 @@ const (
 
 // hello returns how a server introduces itself.
 func hello(o *server, how connectionKind) peer.Hello {
-	votesAsOf := o.engine.VotesAsOf()
+	votesAsOf := o.engine.LastConfigZxidAsVoter()
 	if t := o.w.network.twins; t != nil && t.former == o && t.oldRelease {
 		votesAsOf = 0
 	}
@@ -106,18 +106,18 @@ func hello(o *server, how connectionKind) peer.Hello {
 	}
 	return peer.Hello{
 		VotesAsOf:   votesAsOf,
-		Removed:     o.engine.Removed(),
+		Removed:     o.engine.WasRemoved(),
 		Cluster:     o.disk.Identity().ClusterID,
 		Server:      o.id,
 		Incarnation: zab.Incarnation(o.identity()),
 		TableHash:   o.tableHash(),
 		TableText:   tableText,
-		Progress:    o.engine.Progress(),
-		Boot:        roster.RunNumber(o.disk.Boot(), uint64(o.outsider)),
-		Row:         o.row().Line(),
+		Progress:    o.engine.DurableProgress(),
+		Boot:        roster.NewRunID(o.disk.BootCount(), uint64(o.outsider)),
+		ServerLine:  o.row().Line(),
 		Dialled:     how == dialled,
 		Follows:     how == onLeaderPort,
-		Proof:       string(o.proof()),
+		Proof:       string(o.joinProof()),
 	}
 }
 
@@ -125,26 +125,26 @@ func hello(o *server, how connectionKind) peer.Hello {
 // server_port that the caller has dialed. It is empty for a connection to the leader_port.
 func (t *transport) handshake(caller *server, how connectionKind, present zab.Incarnation, address string) bool {
 	call, reply := hello(caller, how), hello(t.s, dialled)
-	call.Present, reply.ServerAddress = present, address
+	call.Present, reply.ElectionAddress = present, address
 	reply.Present = caller.transport.connected[t.s.id].incarnation
-	if reply.Refused = t.greet(caller, &call); reply.Refused != nil {
-		caller.engine.PeerHello(reply)
+	if reply.Refused = t.checkHello(caller, &call); reply.Refused != nil {
+		caller.engine.OnPeerHello(reply)
 		return false
 	}
 	if call.ReachedAt != "" && reply.TableText != "" {
 		reply.TableText = t.s.table.withHost(caller.id, call.ReachedAt).text()
 	}
-	return caller.transport.greet(t.s, &reply) == nil
+	return caller.transport.checkHello(t.s, &reply) == nil
 }
 
-func (t *transport) greet(o *server, h *peer.Hello) error {
-	_, h.Refused = t.s.engine.Greet(h)
-	if _, unsure := errors.AsType[*peer.UnsureError](h.Refused); unsure {
+func (t *transport) checkHello(o *server, h *peer.Hello) error {
+	_, h.Refused = t.s.engine.CheckHello(h)
+	if _, unsure := errors.AsType[*peer.RetryLaterError](h.Refused); unsure {
 		if _, reached := t.route(o.id); reached != nil {
 			reached.transport.forget(t.s) // this server must repeat its handshake with the machine that it dials
 		}
 	}
-	t.s.engine.PeerHello(*h)
+	t.s.engine.OnPeerHello(*h)
 	if h.Refused == nil {
 		t.s.checkAccepted(o)
 	}
@@ -159,7 +159,7 @@ func (t *transport) acceptsFrom(from *server, address string) bool {
 		return true
 	}
 	if !t.handshake(from, onServerPort, have.incarnation, address) {
-		from.transport.tryNext(t.s.id, address)
+		from.transport.tryNextAddress(t.s.id, address)
 		return false
 	}
 	if t.connected == nil {
@@ -170,7 +170,7 @@ func (t *transport) acceptsFrom(from *server, address string) bool {
 	// that this server sends to the same machine from which it receives.
 	if dials, reached := t.route(from.id); reached != nil && reached != from {
 		reached.transport.forget(t.s)
-		t.tryNext(from.id, dials)
+		t.tryNextAddress(from.id, dials)
 	}
 	return true
 }
@@ -190,13 +190,13 @@ func (t *transport) SendElection(to zxid.ServerID, sent *election.Message) {
 	}
 	address, target := t.route(to)
 	if target == nil {
-		t.tryNext(to, address)
+		t.tryNextAddress(to, address)
 		return
 	}
 	if !target.up {
-		t.tryNext(to, address)
+		t.tryNextAddress(to, address)
 		if !n.isCut(electionPort, to, s.id) {
-			s.later(n.delay(s, target)+n.w.conditions.oneWayUs[direction{to, s.id}], func() { s.engine.Refused(to) })
+			s.later(n.delay(s, target)+n.w.conditions.oneWayUs[direction{to, s.id}], func() { s.engine.OnConnectionRefused(to) })
 		}
 		return
 	}
@@ -234,9 +234,9 @@ func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 		n.deliver(t.s, id, n.orderOf(&m), simulatedSize(&m), func(to *server, l *simLink) {
 			n.w.check.noteSessionReport(&m)
 			if m.Kind == zab.Acknowledge || m.Kind == zab.AckEpoch { // both say how far the log is durable
-				l.acknowledged(to, m.Zxid)
+				l.noteAcknowledged(to, m.Zxid)
 			}
-			to.engine.Messages(id, []*zab.Message{&m})
+			to.engine.OnMessages(id, []*zab.Message{&m})
 		})
 	}
 }
@@ -270,7 +270,7 @@ func (t *transport) Dial(to zxid.ServerID) {
 			s.engine.DialFailed(to, false)
 		case !target.up:
 			s.engine.DialFailed(to, true)
-		case target.paused() || !target.transport.handshake(s, onLeaderPort, n.accepted(s, target), ""):
+		case target.paused() || !target.transport.handshake(s, onLeaderPort, n.acceptedIncarnation(s, target), ""):
 			s.engine.DialFailed(to, false)
 		default:
 			t.dials[to] = true // until the reply to its hello arrives
@@ -280,7 +280,7 @@ func (t *transport) Dial(to zxid.ServerID) {
 	})
 }
 
-func (t *transport) CloseLink(id zab.LinkID) { t.s.w.network.finish(t.s, id) }
+func (t *transport) CloseLink(id zab.LinkID) { t.s.w.network.closeGracefully(t.s, id) }
 
 func (t *transport) SendSnapshot(id zab.LinkID, z zxid.Zxid, file io.ReaderAt, size int64, done func(error)) {
 	// The real transport reads the file on a goroutine of its own, and keeps later messages behind it. Here it is read at once.
@@ -303,19 +303,19 @@ func (t *transport) SendSnapshot(id zab.LinkID, z zxid.Zxid, file io.ReaderAt, s
 
 // receiveSnapshot receives the bytes of a snapshot file.
 func (s *server) receiveSnapshot(from *server, id zab.LinkID, z zxid.Zxid, b []byte) {
-	err := s.takeSnapshot(id, z, b)
+	err := s.storeReceivedSnapshot(id, z, b)
 	if s.endIfPowerFailed() || err == nil {
 		return
 	}
 	s.w.trace("server %d: snapshot %s from server %d: %v", s.id, z, from.id, err)
-	if !from.damaged && !s.damaged && !s.failSyncs && !vfs.Lacks(err) {
+	if !from.damaged && !s.damaged && !s.failSyncs && !vfs.IsExhausted(err) {
 		s.w.fail("server %d: snapshot %s from server %d: %v", s.id, z, from.id, err)
 	}
 	s.failSyncs = false
 	s.w.network.close(id)
 }
 
-func (s *server) takeSnapshot(id zab.LinkID, z zxid.Zxid, b []byte) error {
+func (s *server) storeReceivedSnapshot(id zab.LinkID, z zxid.Zxid, b []byte) error {
 	sink, err := s.engine.SnapshotBegin(id, z, int64(len(b)))
 	if err != nil {
 		return err
@@ -327,9 +327,9 @@ func (s *server) takeSnapshot(id zab.LinkID, z zxid.Zxid, b []byte) error {
 	return sink.Finish()
 }
 
-// accepted returns the identity of the data directory that server b has accepted under the number of server a, or zero
+// acceptedIncarnation returns the identity of the data directory that server b has accepted under the number of server a, or zero
 // if there is none. A connection to b's leader_port takes precedence over one to its server_port.
-func (n *network) accepted(a, b *server) zab.Incarnation {
+func (n *network) acceptedIncarnation(a, b *server) zab.Incarnation {
 	inc := b.transport.connected[a.id].incarnation
 	for _, id := range n.order {
 		if l := n.links[id]; l != nil && l.a.id == a.id && l.b == b && l.bRun == b.run {
@@ -361,9 +361,9 @@ func (n *network) connect(a, b *server) {
 
 // open tells the other end of a new link that s is there.
 func (n *network) open(l *simLink, s *server) {
-	introduced := introduction{link: l, from: s, run: s.run, tables: s.tables()}
+	introduced := handshakeRecord{link: l, from: s, run: s.run, tables: s.tableHashes()}
 	n.deliver(s, l.id, opening, 0, func(to *server, _ *simLink) {
-		n.w.check.introduced(to, introduced)
+		n.w.check.noteHandshake(to, introduced)
 		to.engine.LinkUp(l.id, s.id, l.peerIncarnation(to))
 	})
 }

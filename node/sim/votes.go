@@ -6,8 +6,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// vote returns a server's vote. For every seventh seed, the servers have weights and groups.
-func (w *World) vote(id zxid.ServerID) quorum.Vote {
+// voteOf returns a server's vote. For every seventh seed, the servers have weights and groups.
+func (w *World) voteOf(id zxid.ServerID) quorum.Vote {
 	if w.seed%7 != 3 {
 		return quorum.Vote{}
 	}

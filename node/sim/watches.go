@@ -28,8 +28,8 @@ type watchTarget struct {
 // changes lists the records that have changed the data or the children of each znode, in order.
 type changes map[watchTarget][]zxid.Zxid
 
-// note records a successful transaction that a server has applied as record z.
-func (c changes) note(z zxid.Zxid, txn *tree.Transaction) {
+// addTransaction records a successful transaction that a server has applied as record z.
+func (c changes) addTransaction(z zxid.Zxid, txn *tree.Transaction) {
 	for step := range txn.Steps {
 		path := string(step.Path)
 		switch step.Op {
@@ -70,8 +70,8 @@ func (c *client) findWatch(path string) int {
 	return slices.IndexFunc(c.watches, func(w watch) bool { return w.path == path })
 }
 
-// watchOthers sets watches on znodes that other clients change, too.
-func (c *client) watchOthers() {
+// watchSharedZnodes sets watches on znodes that other clients change, too.
+func (c *client) watchSharedZnodes() {
 	for _, w := range []watch{{path: "/bank-a"}, {path: "/bank-b"}, {path: "/queue", children: true}} {
 		op := wire.OpGetData
 		if w.children {
@@ -116,7 +116,7 @@ func (c *client) checkEventsThrough(z zxid.Zxid, q *call) {
 	}
 }
 
-func (c *client) event(r *wire.Reader) {
+func (c *client) onWatchEvent(r *wire.Reader) {
 	var ev wire.WatcherEvent
 	ev.Decode(r)
 	path := string(ev.Path)

@@ -22,11 +22,11 @@ type World struct {
 	network       *network
 	servers       []*server
 	clients       []*client
-	others        []*client // clients with special users (see the type user), which do not use clientModel
-	sessionHolder *client   // the client in the field 'others' that only holds a short session; may be nil
-	tables        []table   // the node tables that operators have written
-	puller        *puller   // nil unless the run has a backup
-	migrator      *migrator // nil unless the run begins with a migration
+	others        []*client       // clients with special users (see the type user), which do not use clientModel
+	sessionHolder *client         // the client in the field 'others' that only holds a short session; may be nil
+	tables        []table         // the node tables that operators have written
+	puller        *backupWorkload // nil unless the run has a backup
+	migrator      *migrator       // nil unless the run begins with a migration
 	check         *checker
 	changes       changes
 	live          liveEvents
@@ -120,7 +120,7 @@ func Run(seed uint64, o Options) Result {
 	w.params.senders = 1 + w.randomStream(68).IntN(4)
 	w.params.replays = w.randomReplays()
 	w.params.smallDisks = w.randomSmallDisks()
-	w.params.observes = w.randomObserver()
+	w.params.observes = w.shouldStartWithObserver()
 	w.params.settings = w.randomSettings()
 	w.chooseSidecars()
 	w.chooseTenants()
@@ -132,18 +132,18 @@ func Run(seed uint64, o Options) Result {
 		w.startTenants()
 	}
 	w.maybeSwitchFormat()
-	w.maybeStartPuller()
+	w.maybeStartBackup()
 	if w.params.sidecars.resultBytes > 0 {
 		w.startSidecars()
 	}
 	if w.mode == Lasting {
-		w.beginLasting()
+		w.runWithoutFaults()
 	}
 	w.faulty = true
 	w.schedulePlan(o.Keep)
 	w.startMode()
 	w.run(w.params.faultyUs)
-	w.finish()
+	w.endFaultsAndCheckRecovery()
 	res := Result{
 		Seed:         seed,
 		Mode:         w.mode,
@@ -224,7 +224,7 @@ func (w *World) newConnectingClient(n int, address string) *client {
 	if w.params.settings != nil && c.timeoutMs == patientTimeoutMs {
 		c.timeoutMs = longSessionMs
 	}
-	w.sched.after(int64(n)*1000, c.act)
+	w.sched.after(int64(n)*1000, c.doNextAction)
 	w.sched.after(int64(n)*1000, c.ping)
 	return c
 }
@@ -234,7 +234,7 @@ func (w *World) startMode() {
 	switch w.mode {
 	case Oracle:
 		w.network.dead[electionPort] = true
-		w.sched.after(100_000, w.advise)
+		w.sched.after(100_000, w.forceRandomElectionResult)
 	case Priority:
 		w.shuffleSpeeds()
 	case Safety, Liveness, Lasting:
@@ -246,9 +246,9 @@ func (w *World) everySecond() {
 	w.inviteNonMembers()
 	for _, s := range w.servers {
 		s.rewriteTable()
-		w.checkHealed(s)
+		w.checkDamageRepaired(s)
 		if s.up {
-			s.disk.MeasureRoom()
+			s.disk.MeasureFreeSpace()
 		}
 	}
 	w.check.checkEphemerals()
@@ -259,13 +259,13 @@ func (w *World) everySecond() {
 	w.sched.after(1_000_000, w.everySecond)
 }
 
-// advise replaces the election in Oracle mode: it tells a random server to lead, or to follow some
+// forceRandomElectionResult replaces the election in Oracle mode: it tells a random server to lead, or to follow some
 // other server.
-func (w *World) advise() {
+func (w *World) forceRandomElectionResult() {
 	if !w.faulty {
 		return
 	}
-	w.sched.after(w.params.adviceUs+w.operatorRand.Int64N(10*w.params.adviceUs), w.advise)
+	w.sched.after(w.params.adviceUs+w.operatorRand.Int64N(10*w.params.adviceUs), w.forceRandomElectionResult)
 	s := w.servers[w.operatorRand.IntN(len(w.servers))]
 	to := w.servers[w.operatorRand.IntN(len(w.servers))]
 	for _, o := range w.servers {
@@ -274,7 +274,7 @@ func (w *World) advise() {
 		}
 	}
 	lead := w.operatorRand.IntN(3) == 0
-	s.takeAdvice(lead, to.id)
+	s.forceElectionResult(lead, to.id)
 }
 
 // shuffleSpeeds changes the speeds of the servers a few times in a run.

@@ -2,12 +2,12 @@ package top
 
 // Report says who uses the cluster most.
 type Report struct {
-	Servers   []ServerState `json:"servers"`
-	Total     Usage         `json:"total"`
-	Clients   []Row         `json:"clients"`   // by session
-	Addresses []Row         `json:"addresses"` // by address: the sums over the sessions from each address
-	Subtrees  []Row         `json:"subtrees"`  // a row includes the subtrees below it; the first row is the Query's path
-	Slowed    []Slowed      `json:"slowed"`
+	Servers   []ServerState     `json:"servers"`
+	Total     Usage             `json:"total"`
+	Clients   []Row             `json:"clients"`   // by session
+	Addresses []Row             `json:"addresses"` // by address: the sums over the sessions from each address
+	Subtrees  []Row             `json:"subtrees"`  // a row includes the subtrees below it; the first row is the Query's path
+	Slowed    []ThrottledClient `json:"slowed"`
 	// PauseMs is how long to wait between reports so that they cost a server about 1 % of a CPU.
 	PauseMs int64 `json:"pause_ms"`
 }
@@ -44,8 +44,8 @@ func (u *Usage) Fields() [len(Columns)]*float64 {
 	return [...]*float64{&u.Requests, &u.Writes, &u.Bytes, &u.Watches, &u.Ephemerals, &u.Sessions, &u.Znodes, &u.Stored}
 }
 
-// Slowed is an address or identity whose requests are being throttled.
-type Slowed struct {
+// ThrottledClient is an address or identity whose requests are being throttled.
+type ThrottledClient struct {
 	Target  string   `json:"target"`
 	Rate    float64  `json:"requests_per_second"` // the limit, which each server applies separately
 	LeftMs  int64    `json:"left_ms"`

@@ -193,7 +193,7 @@ func (a *Answer) Complete() bool {
 
 // ServerState says whether a server has done its part.
 type ServerState struct {
-	Number  uint32   `json:"number"`
+	ID      uint32   `json:"number"`
 	Role    string   `json:"role,omitempty"`
 	TookMs  int64    `json:"took_ms"`
 	Problem string   `json:"problem,omitempty"` // why the server has not done its part; empty if it has
@@ -213,7 +213,7 @@ type Owner struct {
 	Problem    string   `json:"problem,omitempty"` // why it is unknown whether the client is connected
 }
 
-// The errors of Ask that callers tell apart.
+// The errors of Send that callers tell apart.
 var (
 	ErrNotOperator = errors.New("only operators may see and manage other clients")
 	ErrNotFound    = errors.New("not found")
@@ -229,11 +229,11 @@ type RefusedError struct {
 func (e *RefusedError) Error() string { return e.text }
 func (e *RefusedError) Unwrap() error { return e.kind }
 
-// Refused returns an error of a kind, with its own text.
-func Refused(text string, kind error) error { return &RefusedError{text, kind} }
+// NewRefusedError returns an error of a kind, with its own text.
+func NewRefusedError(text string, kind error) error { return &RefusedError{text, kind} }
 
-// Failure returns the answer that carries an error to the caller.
-func Failure(err error) *Answer {
+// ErrorAnswer returns the answer that carries an error to the caller.
+func ErrorAnswer(err error) *Answer {
 	a := &Answer{Error: err.Error()}
 	for _, kind := range []error{ErrNotOperator, ErrNotFound} {
 		if errors.Is(err, kind) {
@@ -243,7 +243,7 @@ func Failure(err error) *Answer {
 	return a
 }
 
-// Err returns the error that Failure has put into the answer, or nil.
+// Err returns the error that ErrorAnswer has put into the answer, or nil.
 func (a *Answer) Err() error {
 	if a.Error == "" {
 		return nil
@@ -255,8 +255,8 @@ func (a *Answer) Err() error {
 // Request as JSON.
 const Command = "top"
 
-// Ask sends a request over a new connection to a client port, and closes it.
-func Ask(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
+// Send sends a request over a new connection to a client port, and closes it.
+func Send(ctx context.Context, nc net.Conn, r Request) (*Answer, error) {
 	line, err := json.Marshal(r)
 	if err != nil {
 		return nil, errors.Join(err, nc.Close())

@@ -15,7 +15,7 @@ func TestAskNamesTheLimitOfConnections(t *testing.T) {
 		_, _ = bufio.NewReader(far).ReadString('\n')
 		_ = far.Close()
 	}()
-	_, err := Ask(t.Context(), near, Request{Op: OpCheck})
+	_, err := Send(t.Context(), near, Request{Op: OpCheck})
 	require.ErrorIs(t, err, ErrUnsupported)
 	require.ErrorContains(t, err, "limit of connections")
 }

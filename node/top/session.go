@@ -10,8 +10,8 @@ type Sessions interface {
 	// VisibleTo returns a function that reports whether a session at this server may list every ancestor of a path.
 	// The function is not safe for concurrent use.
 	VisibleTo(session uint64) func(path string) bool
-	// Number returns this server's number.
-	Number() uint32
+	// ServerID returns this server's number.
+	ServerID() uint32
 }
 
 // Session is a session, and its connection to this server, if it has one.

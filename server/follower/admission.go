@@ -74,7 +74,7 @@ func (a admission) await(ctx context.Context) error {
 		case code == refusal.NoToken, strings.Contains(why, peerlogin.ErrLogin.Error()):
 			return fmt.Errorf("this command cannot follow the cluster: %s", why)
 		case waited >= findLeaderTimeout:
-			return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", a.advise(why))
+			return fmt.Errorf("the follower in this command does not find the cluster's leader: %s", a.withAdvice(why))
 		}
 	}
 	return nil
@@ -91,9 +91,9 @@ func (a admission) warnOfCertificate() bool {
 	return true
 }
 
-// advise returns the given reason, followed by what the user should check. The reason is usually empty, because a
+// withAdvice returns the given reason, followed by what the user should check. The reason is usually empty, because a
 // firewall or NAT drops connections silently.
-func (a admission) advise(why string) string {
+func (a admission) withAdvice(why string) string {
 	advice := "check that this machine can connect to the leader's two ports for servers, and what its log says. " +
 		"A backup with --data on a member's machine needs no connection"
 	if strings.Contains(why, certificateRefusal) {

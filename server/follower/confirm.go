@@ -16,11 +16,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/wal"
 )
 
-// Confirm waits until the follower has every write that was acknowledged before the call, and returns
+// AwaitCaughtUp waits until the follower has every write that was acknowledged before the call, and returns
 // a proof of how current its data is.
-func (f *Follower) Confirm(ctx context.Context) (backup.Proof, error) {
+func (f *Follower) AwaitCaughtUp(ctx context.Context) (backup.Proof, error) {
 	asked := time.Now()
-	if err := f.awaitEverything(ctx); err != nil {
+	if err := f.awaitAcknowledgedWrites(ctx); err != nil {
 		return backup.Proof{}, fmt.Errorf("no quorum has confirmed that the backup is current: %w", err)
 	}
 	return backup.Proof{Zxid: f.Applied(), At: asked}, nil
@@ -29,9 +29,9 @@ func (f *Follower) Confirm(ctx context.Context) (backup.Proof, error) {
 // confirmEvery is the pause between two confirmations.
 const confirmEvery = time.Second
 
-// KeepConfirming passes a new proof to the given function about once a second while a quorum answers, until ctx ends.
+// ReportCaughtUpPeriodically passes a new proof to the given function about once a second while a quorum answers, until ctx ends.
 // It reuses one session, because each new session would add transactions to an otherwise idle cluster.
-func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Proof)) {
+func (f *Follower) ReportCaughtUpPeriodically(ctx context.Context, confirmed func(backup.Proof)) {
 	for again := true; again; again = wait.For(confirmEvery, ctx.Done()) {
 		session, err := remote.DialSelf(ctx, f.Node.DialInternal, client.Options{ReadOnly: true})
 		if err != nil {
@@ -46,9 +46,9 @@ func (f *Follower) KeepConfirming(ctx context.Context, confirmed func(backup.Pro
 	}
 }
 
-// Stranded implements backup.Source.
-func (f *Follower) Stranded(ctx context.Context) error {
-	if !f.Admitted() && anyServes(ctx, f.contact.Cluster, f.members.Addresses()) {
+// WhyCannotCatchUp implements backup.Source.
+func (f *Follower) WhyCannotCatchUp(ctx context.Context) error {
+	if !f.AdmittedByLeader() && anyServesClients(ctx, f.contact.Cluster, f.members.Addresses()) {
 		return errors.New("the servers have a leader, but the follower cannot follow it: they may be a new cluster, or have moved")
 	}
 	return nil
@@ -64,7 +64,7 @@ func (f *Follower) ReadLog(after wal.Position, maxBytes int) ([]byte, error) {
 
 // Load implements backup.Source.
 func (f *Follower) Load(ctx context.Context) (backup.Loaded, error) {
-	proof, err := f.Confirm(ctx)
+	proof, err := f.AwaitCaughtUp(ctx)
 	if err != nil {
 		return backup.Loaded{}, err
 	}
@@ -75,8 +75,8 @@ func (f *Follower) Load(ctx context.Context) (backup.Loaded, error) {
 
 // LoadAndClose implements backup.Source.
 func (f *Follower) LoadAndClose(ctx context.Context) (state backup.Loaded, err error) {
-	proof, err := f.Confirm(ctx)
-	diskFull, dir := f.WaitsForSpace(), f.dir
+	proof, err := f.AwaitCaughtUp(ctx)
+	diskFull, dir := f.WaitsForDiskSpace(), f.dir
 	// Close the follower before loading its files, so that only one tree is in memory at a time.
 	if err = errors.Join(err, f.Close()); err != nil {
 		return state, err

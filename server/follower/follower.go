@@ -42,13 +42,13 @@ type Follower struct {
 	dir     string
 	members *pull.Members
 	lease   *pull.Lease // nil if the user has given a token
-	contact *join.Contact
+	contact *join.Seed
 }
 
 // Start starts a Follower, and waits until it has every write that was acknowledged before the call.
 func Start(ctx context.Context, r Request) (_ *Follower, err error) {
 	f := &Follower{dir: r.Data, members: pull.NewMembers(r.Cluster)}
-	if f.contact, err = join.Reach(ctx, r.Cluster, nil); err != nil {
+	if f.contact, err = join.FindSeed(ctx, r.Cluster, nil); err != nil {
 		return nil, err
 	}
 	f.members.Learn(ctx, f.contact.Self.Address)
@@ -67,7 +67,7 @@ func Start(ctx context.Context, r Request) (_ *Follower, err error) {
 		if r.OnAdmitted != nil {
 			r.OnAdmitted()
 		}
-		err = f.awaitEverything(ctx)
+		err = f.awaitAcknowledgedWrites(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -76,33 +76,33 @@ func Start(ctx context.Context, r Request) (_ *Follower, err error) {
 }
 
 // open takes a copy of the options, because others take a DialPeer to mean that the servers use TLS.
-func open(o node.Options, contact *join.Contact) (*node.Node, error) {
+func open(o node.Options, contact *join.Seed) (*node.Node, error) {
 	if err := datadirs.EnsureParent(o.DataDir); err != nil {
 		return nil, err
 	}
-	o.DialPeer = avoidOriginal(contact.Self, o.DialPeer)
+	o.DialPeer = dialerAvoidingSourceCluster(contact.Self, o.DialPeer)
 	return node.Open(o)
 }
 
 func (f *Follower) admission(ctx context.Context, o *node.Options, warnings io.Writer) admission {
 	whenLate := func() error {
-		if err := f.contact.CheckHellosSoFar(); err != nil {
+		if err := f.contact.CheckNoOtherClusterSeen(); err != nil {
 			return err
 		}
-		return encryption.CheckSame(ctx, o)
+		return encryption.CheckPeersAgreeOnTLS(ctx, o)
 	}
 	var uninvited error
 	if f.lease != nil {
 		uninvited = f.lease.Denied
 	}
 	return admission{
-		granted:   f.Admitted,
-		whenSlow:  func() error { return checkReach(ctx, f.contact.Cluster, o) },
+		granted:   f.AdmittedByLeader,
+		whenSlow:  func() error { return checkPeerPortsReachable(ctx, f.contact.Cluster, o) },
 		whenLate:  whenLate,
 		why:       func() string { return whyNotAdmitted(ctx, f.DialInternal).Why },
 		refusal:   func() refusal.Code { return refusal.Code(whyNotAdmitted(ctx, f.DialInternal).Refusal) },
 		warn:      func(text string) { _, _ = fmt.Fprintln(warnings, "warning:", wording.PrintableLine(text)) },
-		address:   o.Own().ServerAddress,
+		address:   o.OwnMember().ElectionAddress,
 		uninvited: uninvited,
 		hasToken:  f.lease == nil,
 	}
@@ -123,8 +123,8 @@ func (f *Follower) endLease() {
 // catchUpTimeout limits how long a follower may take to get the cluster's data.
 const catchUpTimeout = 30 * time.Minute
 
-// awaitEverything waits until the follower has every write that was acknowledged before the call.
-func (f *Follower) awaitEverything(ctx context.Context) error {
+// awaitAcknowledgedWrites waits until the follower has every write that was acknowledged before the call.
+func (f *Follower) awaitAcknowledgedWrites(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)

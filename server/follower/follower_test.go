@@ -101,17 +101,17 @@ func TestClosedPortsOfAClusterThatIsDownAreNoTunnel(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(stop)
 	const closed = "127.0.0.1:1"
-	o := &node.Options{ID: 9, Members: []engine.Member{{ID: 1, ServerAddress: closed, LeaderAddress: closed}}}
+	o := &node.Options{ID: 9, Members: []engine.Member{{ID: 1, ElectionAddress: closed, LeaderAddress: closed}}}
 	server.Word("self", `{"serving":true}`)
-	require.ErrorIs(t, checkReach(t.Context(), clusterAt{address}, o), ErrOnlyClientPort)
+	require.ErrorIs(t, checkPeerPortsReachable(t.Context(), clusterAt{address}, o), ErrOnlyClientPort)
 	server.Word("self", `{}`)
-	require.NoError(t, checkReach(t.Context(), clusterAt{address}, o), "without a leader")
-	require.NoError(t, checkReach(t.Context(), clusterAt{closed}, o), "without an answer")
+	require.NoError(t, checkPeerPortsReachable(t.Context(), clusterAt{address}, o), "without a leader")
+	require.NoError(t, checkPeerPortsReachable(t.Context(), clusterAt{closed}, o), "without an answer")
 
 	server.Word("self", `{"serving":true}`)
 	open := listenLoopback(t).Addr().String()
-	o.Members = append(o.Members, engine.Member{ID: 2, ServerAddress: open, LeaderAddress: open})
-	require.NoError(t, checkReach(t.Context(), clusterAt{address}, o), "with one member down")
+	o.Members = append(o.Members, engine.Member{ID: 2, ElectionAddress: open, LeaderAddress: open})
+	require.NoError(t, checkPeerPortsReachable(t.Context(), clusterAt{address}, o), "with one member down")
 }
 
 func TestFollowerIsAskedWhyItIsNotAdmitted(t *testing.T) {

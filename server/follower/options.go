@@ -26,9 +26,9 @@ import (
 )
 
 // nodeOptions returns the options of the follower's node.
-func (r Request) nodeOptions(ctx context.Context, contact *join.Contact, granted *pull.Lease) (*node.Options, error) {
+func (r Request) nodeOptions(ctx context.Context, contact *join.Seed, granted *pull.Lease) (*node.Options, error) {
 	c := config.Defaults()
-	c.ID = replica.HelperNumbers + rand.Uint32N(100_000_000)
+	c.ID = replica.FirstTransientID + rand.Uint32N(100_000_000)
 	t, err := r.table(ctx, c.ID, contact.Self)
 	if err != nil {
 		return nil, err
@@ -40,13 +40,13 @@ func (r Request) nodeOptions(ctx context.Context, contact *join.Contact, granted
 
 	console := zerolog.ConsoleWriter{Out: r.Errors, NoColor: true, TimeFormat: time.RFC3339}
 	log := zerolog.New(console).Level(zerolog.ErrorLevel).With().Timestamp().Logger()
-	o := nodeoptions.From(c, t, log)
+	o := nodeoptions.FromConfig(c, t, log)
 	nodeoptions.StartAsNonMember(&o)
-	o.Helper = true
+	o.Transient = true
 	o.CheckHello = contact.CheckHello
 	o.PeerLogin = r.Login
 	o.Realms = realms.Settings{Mode: nodeoptions.Realms(&c.SASL).Mode} // it serves no clients, so it may follow any cluster
-	if o.Auth, err = nodeoptions.Logins(c); err != nil {
+	if o.Auth, err = nodeoptions.AuthOptions(c); err != nil {
 		return nil, err
 	}
 	if o.Token, err = chooseToken(ctx, contact.Cluster, granted); err != nil {
@@ -61,7 +61,7 @@ func (r Request) completeSettings(c *config.Config, t *config.Table) (err error)
 	if c.Data, err = ospath.Absolute(r.Data); err != nil {
 		return err
 	}
-	r.TLS.Use(c, t)
+	r.TLS.ApplyTo(c, t)
 	if err := r.TLS.Check(c, t); err != nil {
 		return err
 	}
@@ -81,9 +81,9 @@ func (r Request) table(ctx context.Context, id uint32, contact *remote.Self) (*c
 		return nil, err
 	}
 	// A row needs ports, although nothing listens at these, and no server dials them.
-	own := config.Row{ID: id, Host: host, ServerPort: 1, LeaderPort: 2, ClientPort: 3, Weight: 1}
-	place := join.Place{Own: own, Members: membersOf(ctx, contact)}
-	return config.ParseTable("the members of "+contact.Address+" and this server", place.Table())
+	own := config.Row{ID: id, Host: host, ElectionPort: 1, LeaderPort: 2, ClientPort: 3, Weight: 1}
+	place := join.Assignment{Own: own, Members: membersOf(ctx, contact)}
+	return config.ParseTable("the members of "+contact.Address+" and this server", place.TableText())
 }
 
 // host returns the address by which the cluster knows this machine, and for which the follower
@@ -127,7 +127,7 @@ func chooseToken(ctx context.Context, cluster remote.Cluster, granted *pull.Leas
 		if granted.Token != nil {
 			return granted.Token, nil
 		}
-		if text, _, err = (join.GivenToken{}).First(ctx, cluster); text == "" || err != nil {
+		if text, _, err = (join.GivenToken{}).ForFirstJoin(ctx, cluster); text == "" || err != nil {
 			return nil, err
 		}
 	}

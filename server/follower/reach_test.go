@@ -23,17 +23,17 @@ func TestDetourIsOnlyForAMemberThatNeedsIt(t *testing.T) {
 	open := &wire.EnsembleServer{Host: "127.0.0.1", QuorumPort: port, ElectionPort: port}
 	closed := &wire.EnsembleServer{Host: "127.0.0.1"} // nothing listens on port 0
 
-	require.True(t, answersOnlyAt(t.Context(), reach, open, closed))
-	require.False(t, answersOnlyAt(t.Context(), reach, open, open))
-	require.False(t, answersOnlyAt(t.Context(), reach, closed, open))
-	require.False(t, answersOnlyAt(t.Context(), reach, closed, closed))
+	require.True(t, isReachableOnlyAtNamedHost(t.Context(), dialMember, open, closed))
+	require.False(t, isReachableOnlyAtNamedHost(t.Context(), dialMember, open, open))
+	require.False(t, isReachableOnlyAtNamedHost(t.Context(), dialMember, closed, open))
+	require.False(t, isReachableOnlyAtNamedHost(t.Context(), dialMember, closed, closed))
 }
 
 func TestNeedlessDetourDoesNotRunOutOfTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var detour error
 		dropAtService := func(ctx context.Context, m engine.Member) error {
-			if !strings.HasPrefix(m.ServerAddress, "service:") {
+			if !strings.HasPrefix(m.ElectionAddress, "service:") {
 				return nil
 			}
 			<-ctx.Done()
@@ -42,7 +42,7 @@ func TestNeedlessDetourDoesNotRunOutOfTime(t *testing.T) {
 		}
 		named := &wire.EnsembleServer{Host: "service"}
 		listed := &wire.EnsembleServer{Host: "pod"}
-		require.False(t, answersOnlyAt(t.Context(), dropAtService, named, listed))
+		require.False(t, isReachableOnlyAtNamedHost(t.Context(), dropAtService, named, listed))
 		require.ErrorIs(t, detour, context.Canceled)
 	})
 }

@@ -24,7 +24,7 @@ func (f *Follower) awaitFailure(ctx context.Context) error {
 			return nil
 		case <-time.After(time.Second):
 		}
-		if f.WaitsForSpace() {
+		if f.WaitsForDiskSpace() {
 			fullSeconds++
 		} else {
 			fullSeconds = 0

@@ -16,12 +16,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/jvm"
 )
 
-// checkedLaunch returns how the server of a zoo.cfg would be started. zabkeeper can be installed as a link named
+// launchForCheck returns how the server of a zoo.cfg would be started. zabkeeper can be installed as a link named
 // zkServer.sh. The check assumes that this link starts the server if $ZOOBINDIR names the link's directory, or if the
 // link is in ../bin as seen from the zoo.cfg. If neither holds, it assumes 'zabkeeper serve', which does not run
-// ZooKeeper's shell files, such as zkEnv.sh. In that case checkedLaunch returns an error if those files require a login
+// ZooKeeper's shell files, such as zkEnv.sh. In that case launchForCheck returns an error if those files require a login
 // or a certificate that 'zabkeeper serve' would not require.
-func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch config.Launch, warnings config.Problems, err error) {
+func launchForCheck(ctx context.Context, zoocfg string, stderr io.Writer) (launch config.Launch, warnings config.Problems, err error) {
 	zoocfg, _ = filepath.Abs(zoocfg) // a relative path would be looked up in the installation's directory
 	bin := os.Getenv("ZOOBINDIR")
 	byLink := bin != ""
@@ -36,14 +36,14 @@ func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch
 	if !byLink && inv.installation.ZkEnv() == "" {
 		return launch, nil, nil
 	}
-	s, err := inv.guardedStartup(ctx, zoocfg)
+	s, err := inv.startupForCheck(ctx, zoocfg)
 	if errors.Is(err, zkscripts.ErrOtherUser) {
 		warnings = config.Problems{{What: fmt.Sprintf("%v, so the shell files were only read, and zkServer.sh may find other settings", err),
 			Fix: "check again as the owner of the files, or as the server's user with ZOOBINDIR set to the directory of the link"}}
-		s, err = (&reading{invocation: inv}).find()
+		s, err = (&envLoader{invocation: inv}).find()
 	}
 	if byLink && err == nil && inv.dir == "" { // in a check, ZOOCFGDIR stands for --config
-		err = inv.checkUnnamedStart(ctx)
+		err = inv.checkStartWithoutConfigArgument(ctx)
 	}
 	if byLink {
 		for _, w := range s.warnings {
@@ -55,16 +55,16 @@ func checkedLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch
 	if _, loginErr := served.requiredLogins(); err != nil || loginErr != nil {
 		return launch, warnings, nil //nolint:nilerr // 'serve' does not run the files, and the check reports its own mistakes
 	}
-	if err := checkProtectionKept(s, served); err != nil {
+	if err := checkNotLessStrict(s, served); err != nil {
 		return launch, warnings, config.Problems{{File: inv.installation.ZkEnv(), What: err.Error() + ", and 'zabkeeper serve' does not run this file",
 			Fix: "move the option to java.env, or start the server with the link zkServer.sh and set ZOOBINDIR for this check"}}
 	}
 	return launch, warnings, nil
 }
 
-// guardedStartup is like inv.startup, but for 'config check'. Before it runs the shell files, it checks who owns the
+// startupForCheck is like inv.startup, but for 'config check'. Before it runs the shell files, it checks who owns the
 // data directory. If another user owns it, that user might also control the programs that those files call.
-func (inv *invocation) guardedStartup(ctx context.Context, zoocfg string) (Startup, error) {
+func (inv *invocation) startupForCheck(ctx context.Context, zoocfg string) (Startup, error) {
 	if dir, err := config.DataDirectory(zoocfg); err == nil && inv.installation.HasShellFiles(inv.dir, filepath.Dir(zoocfg)) {
 		if err := (&zkscripts.Sourcing{Guarded: inv.guarded}).CheckOwner(dir); err != nil {
 			return Startup{}, err
@@ -73,17 +73,17 @@ func (inv *invocation) guardedStartup(ctx context.Context, zoocfg string) (Start
 	return inv.startup(ctx)
 }
 
-// checkUnnamedStart returns the refusal that the server of inv.file gets from a plain 'zkServer.sh start', where
+// checkStartWithoutConfigArgument returns the refusal that the server of inv.file gets from a plain 'zkServer.sh start', where
 // zkEnv.sh chooses the zoo.cfg, if that start would leave data behind.
-func (inv *invocation) checkUnnamedStart(ctx context.Context) error {
+func (inv *invocation) checkStartWithoutConfigArgument(ctx context.Context) error {
 	unnamed := *inv
 	unnamed.file = ""
-	unnamed.stderr = io.Discard                        // the user has seen what the shell files print
-	read, _ := (&reading{invocation: &unnamed}).find() // even with an error, the result names the most likely file
+	unnamed.stderr = io.Discard                          // the user has seen what the shell files print
+	read, _ := (&envLoader{invocation: &unnamed}).find() // even with an error, the result names the most likely file
 	if !hasOwnData(read.zoocfg) {
 		return nil
 	}
-	_, err := unnamed.guardedStartup(ctx, read.zoocfg)
+	_, err := unnamed.startupForCheck(ctx, read.zoocfg)
 	left, ok := errors.AsType[*dataLeftBehindError](err)
 	if !ok || !sameFile(inv.file, left.chosen) && !sameFile(inv.file, left.withData) {
 		return nil
@@ -96,8 +96,8 @@ type Findings struct {
 	Table     *config.Table
 	Summary   string
 	Warnings  config.Problems
-	Start     *server.StartingPoint // only for a valid zoo.cfg of this machine
-	ZooKeeper *jvm.Process          // nil if none runs with that zoo.cfg
+	Start     *server.StartSummary // only for a valid zoo.cfg of this machine
+	ZooKeeper *jvm.Process         // nil if none runs with that zoo.cfg
 }
 
 // Check is server.Check for a server that may be started by the link zkServer.sh, or that may replace a running
@@ -109,21 +109,21 @@ func Check(ctx context.Context, f server.Flags, o server.CheckOptions, stderr io
 	// Skip this with --staged, because a shell would run the files that are installed on this machine, and not the
 	// staged ones.
 	if f.ZooCfg != "" && !o.TextOnly && o.Staged == nil {
-		if o.Launch, found.Warnings, err = checkedLaunch(ctx, f.ZooCfg, stderr); err != nil {
+		if o.Launch, found.Warnings, err = launchForCheck(ctx, f.ZooCfg, stderr); err != nil {
 			return found, err
 		}
 		found.ZooKeeper = jvm.FindZooKeeper(f.ZooCfg)
 		if found.ZooKeeper != nil {
 			checked := Startup{zoocfg: f.ZooCfg, launch: o.Launch}
 			found.Warnings = append(found.Warnings, compareWithRunning(checked, found.ZooKeeper)...)
-			unmet = unmetOptions(checked, found.ZooKeeper)
+			unmet = unsupportedJavaOptions(checked, found.ZooKeeper)
 			found.Warnings = slices.DeleteFunc(found.Warnings, func(w config.Problem) bool { // they advise copying the option
 				return slices.ContainsFunc(unmet, func(u config.Problem) bool { return u.Value == w.Value })
 			})
 			o.ZooKeeperCharset = found.ZooKeeper.Charset
 		}
 		if p, err := (server.Origin{Launch: o.Launch}).Resolve(f); err == nil { // Check reports the error
-			found.Start = new(p.StartingPoint())
+			found.Start = new(p.InitialState())
 		}
 	}
 	var warnings config.Problems
@@ -139,13 +139,13 @@ func Check(ctx context.Context, f server.Flags, o server.CheckOptions, stderr io
 		}
 	}
 	if err == nil {
-		found.Warnings = append(found.Warnings, misnamedFiles(o.Staged)...)
+		found.Warnings = append(found.Warnings, unreadFileWarnings(o.Staged)...)
 	}
 	return found, err
 }
 
-// misnamedFiles warns of staged files that the check has not read. The folder may be nil.
-func misnamedFiles(staged *staging.Folder) config.Problems {
+// unreadFileWarnings warns of staged files that the check has not read. The folder may be nil.
+func unreadFileWarnings(staged *staging.Folder) config.Problems {
 	if folder := staged.Unused(); folder != "" {
 		return config.Problems{{
 			File: folder,

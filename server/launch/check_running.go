@@ -34,14 +34,14 @@ func compareWithRunning(checked Startup, running *jvm.Process) (warnings config.
 			Fix:   "write dataDir=" + filepath.Join(running.Directory, data),
 		})
 	}
-	lost, withoutEffect := lostOptions(checked, running)
-	warnings = slices.Concat(warnings, withoutEffect, lostRestrictions(checked, running))
+	lost, withoutEffect := droppedJavaOptions(checked, running)
+	warnings = slices.Concat(warnings, withoutEffect, droppedJVMRestrictions(checked, running))
 	if len(lost) > 0 {
 		return append(warnings, lost...)
 	}
 	// If a link named zkServer.sh exists, the check has assumed that this link starts the server. But a service may run
 	// 'zabkeeper serve' instead, so compare the options for that case too.
-	lost, _ = lostOptions(Startup{zoocfg: checked.zoocfg}, running)
+	lost, _ = droppedJavaOptions(Startup{zoocfg: checked.zoocfg}, running)
 	for _, w := range lost {
 		w.What = "the running ZooKeeper and the link zkServer.sh have this Java option, but 'zabkeeper serve' would not"
 		warnings = append(warnings, w)
@@ -49,11 +49,11 @@ func compareWithRunning(checked Startup, running *jvm.Process) (warnings config.
 	return warnings
 }
 
-// lostOptions returns a warning for each Java option of the running ZooKeeper that the checked server would lack, or
+// droppedJavaOptions returns a warning for each Java option of the running ZooKeeper that the checked server would lack, or
 // would have with another value. It shows no values, because they may be passwords. Warnings about options that have no
 // effect in zabkeeper are returned separately. Copying such an option would not help, so those warnings do not stop
 // packaging/check-service.
-func lostOptions(checked Startup, running *jvm.Process) (lost, withoutEffect config.Problems) {
+func droppedJavaOptions(checked Startup, running *jvm.Process) (lost, withoutEffect config.Problems) {
 	ours, err := checked.settings()
 	if err != nil { // the check reports it
 		return nil, nil
@@ -91,9 +91,9 @@ func lostOptions(checked Startup, running *jvm.Process) (lost, withoutEffect con
 	return lost, withoutEffect
 }
 
-// lostRestrictions is like lostOptions, for the options of Java itself. Its warnings do not stop packaging/check-service,
+// droppedJVMRestrictions is like droppedJavaOptions, for the options of Java itself. Its warnings do not stop packaging/check-service,
 // because such an option need not restrict TLS or logins.
-func lostRestrictions(checked Startup, running *jvm.Process) (warnings config.Problems) {
+func droppedJVMRestrictions(checked Startup, running *jvm.Process) (warnings config.Problems) {
 	ours := checked.launch.JavaRestrictions(checked.zoocfg)
 	for _, name := range (config.Launch{Variables: running.Options, Sourced: true}).JavaRestrictions(checked.zoocfg) {
 		if !slices.Contains(ours, name) {
@@ -107,15 +107,15 @@ func lostRestrictions(checked Startup, running *jvm.Process) (warnings config.Pr
 	return warnings
 }
 
-// unmetOptions returns the Java options of the running ZooKeeper with which no server may take its place; see config.Config.Unmet.
-// It leaves out those that the checked server has too, because its own check reports them.
-func unmetOptions(checked Startup, running *jvm.Process) (mistakes config.Problems) {
+// unsupportedJavaOptions returns the Java options of the running ZooKeeper with which no server may take its place; see
+// config.Config.Unmet. It leaves out those that the checked server has too, because its own check reports them.
+func unsupportedJavaOptions(checked Startup, running *jvm.Process) (mistakes config.Problems) {
 	theirs := Startup{zoocfg: checked.zoocfg, launch: config.Launch{Variables: running.Options, Sourced: true}}
 	p, err := theirs.resolve()
-	if err != nil { // lostOptions names the options
+	if err != nil { // droppedJavaOptions names the options
 		return nil
 	}
-	lost, _ := lostOptions(checked, running)
+	lost, _ := droppedJavaOptions(checked, running)
 	for _, unmet := range p.Config.Unmet {
 		name, _, _ := strings.Cut(unmet.Value, "=") // the value may be a password
 		if slices.ContainsFunc(lost, func(w config.Problem) bool { return w.Value == name }) {

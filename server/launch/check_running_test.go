@@ -40,7 +40,7 @@ func TestUnmetRestrictionsOfTheRunningZooKeeperAreMistakes(t *testing.T) {
 		{"", "-Dzookeeper.ssl.pinned=SECRET", 0},
 	} {
 		require.NoError(t, os.WriteFile(zoocfg, []byte("clientPort=2181\ndataDir="+filepath.ToSlash(dir)+"\n"+test.lines), 0o600))
-		mistakes := unmetOptions(Startup{zoocfg: zoocfg}, &jvm.Process{Options: map[string]string{"SERVER_JVMFLAGS": test.option}})
+		mistakes := unsupportedJavaOptions(Startup{zoocfg: zoocfg}, &jvm.Process{Options: map[string]string{"SERVER_JVMFLAGS": test.option}})
 		require.Len(t, mistakes, test.mistakes, test)
 		require.NotContains(t, mistakes.Error(), "SECRET")
 	}

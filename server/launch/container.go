@@ -19,10 +19,10 @@ import (
 func PrepareContainer() (Startup, error) {
 	c, err := config.ChooseContainer(os.Environ(), containerFiles())
 	if err != nil {
-		return Startup{}, misconfigured(err)
+		return Startup{}, wrapAsMisconfigured(err)
 	}
-	if !zkscripts.InOwnImage() && !hasContainerSigns() {
-		return Startup{}, misconfigured(errors.New("this command is the entry point of the container image; " +
+	if !zkscripts.InOwnImage() && !hasContainerEnvVars() {
+		return Startup{}, wrapAsMisconfigured(errors.New("this command is the entry point of the container image; " +
 			"to run a server here, use 'zabkeeper serve' or set the image's variables, such as ZOO_DATA_DIR"))
 	}
 	if err := prepareVolumes(c); err != nil {
@@ -113,20 +113,20 @@ func writeContainerConfig(c *config.Container, zoocfg string) error {
 	return os.WriteFile(zoocfg, []byte(c.Text), 0o600)
 }
 
-// ContainerTarget returns where the image's health check asks the server.
+// ContainerHealthTarget returns where the image's health check asks the server.
 // If the container has dropped its capabilities (cap_drop), root cannot
 // read the server's files. The process then switches to the user who owns them.
-func ContainerTarget() (Target, error) {
+func ContainerHealthTarget() (HealthTarget, error) {
 	c, err := config.RunningContainer(os.Environ(), containerFiles())
 	if err != nil {
-		return Target{}, misconfigured(err)
+		return HealthTarget{}, wrapAsMisconfigured(err)
 	}
 	s := containerStartup(c)
 	_, err = textfile.Read(s.zoocfg)
 	if errors.Is(err, fs.ErrPermission) && os.Getuid() == 0 && belongsTo(s.zoocfg, c.User) {
 		if err := becomeUser(c.User); err != nil {
-			return Target{}, fmt.Errorf("become user %d, who owns %s: %w", c.User, s.zoocfg, err)
+			return HealthTarget{}, fmt.Errorf("become user %d, who owns %s: %w", c.User, s.zoocfg, err)
 		}
 	}
-	return s.target()
+	return s.healthTarget()
 }

@@ -17,15 +17,15 @@ import (
 )
 
 func containerFiles() config.ContainerFiles {
-	files := config.ContainerFiles{Read: textfile.Read, Mounted: mounted, Holds: server.HoldsData}
+	files := config.ContainerFiles{Read: textfile.Read, Mounted: isMountPoint, Holds: server.HoldsData}
 	if zkscripts.InOwnImage() {
 		files.Root = os.DirFS("/")
 	}
 	return files
 }
 
-// mounted reports whether a directory is a mount point.
-func mounted(dir string) bool {
+// isMountPoint reports whether a directory is a mount point.
+func isMountPoint(dir string) bool {
 	if isMountRoot(dir) {
 		return true
 	}
@@ -36,8 +36,8 @@ func mounted(dir string) bool {
 // hostVariables are variables of ZooKeeper's scripts, which also exist outside of containers.
 var hostVariables = []string{"ZOO_LOG_DIR", "ZOO_LOG_FILE", "ZOO_LOG4J_PROP", "ZOO_NOEXEC", "ZOO_DATADIR_AUTOCREATE_DISABLE"}
 
-// containerSigns returns the variables that look like those of ZooKeeper's images. They are only a hint.
-func containerSigns() (names []string) {
+// containerEnvVars returns the variables that look like those of ZooKeeper's images. They are only a hint.
+func containerEnvVars() (names []string) {
 	for _, v := range os.Environ() {
 		name, _, _ := strings.Cut(v, "=")
 		if strings.HasPrefix(name, "ZOO_") && !slices.Contains(hostVariables, name) || name == "ZOOKEEPER_CLIENT_PORT" {
@@ -47,22 +47,22 @@ func containerSigns() (names []string) {
 	return names
 }
 
-func hasContainerSigns() bool { return os.Getpid() == 1 || len(containerSigns()) > 0 }
+func hasContainerEnvVars() bool { return os.Getpid() == 1 || len(containerEnvVars()) > 0 }
 
-// LinkRunsContainer decides whether zkServer.sh, called without a file or directory, acts as a container image's entry
+// ScriptActsAsEntrypoint decides whether zkServer.sh, called without a file or directory, acts as a container image's entry
 // point, which takes its settings from environment variables. An existing zoo.cfg normally takes precedence over the
 // variables. It does not if an earlier version ran the server from the variables, so that the server's data is in the
 // image's directories.
-func LinkRunsContainer(command string, stderr io.Writer) (bool, error) {
-	found, err := (&reading{invocation: &invocation{installation: zkscripts.OfLink()}}).find()
+func ScriptActsAsEntrypoint(command string, stderr io.Writer) (bool, error) {
+	found, err := (&envLoader{invocation: &invocation{installation: zkscripts.OfLink()}}).find()
 	zoocfg := found.zoocfg
 	switch {
 	case zkscripts.InOwnImage() && !ospath.Exists(filepath.Join(zkscripts.BesideLink(), "zoo.cfg")):
 		return true, nil
-	case !hasContainerSigns():
+	case !hasContainerEnvVars():
 		return false, nil
 	}
-	guessed, envErr := config.FromEnvironment(os.Environ(), mounted("/bitnami") || mounted("/bitnami/zookeeper"), textfile.Read)
+	guessed, envErr := config.FromEnvironment(os.Environ(), isMountPoint("/bitnami") || isMountPoint("/bitnami/zookeeper"), textfile.Read)
 	if envErr != nil {
 		return err == nil && !ospath.Exists(zoocfg), nil
 	}
@@ -70,7 +70,7 @@ func LinkRunsContainer(command string, stderr io.Writer) (bool, error) {
 	ranThere := hasData && (ospath.Exists(filepath.Join(guessed.Data, guessed.File)) || ospath.Exists(guessed.Own))
 	if err == nil && !ospath.Exists(zoocfg) {
 		// If there are more of the images' variables than warnings about them, at least one variable has an effect.
-		return ranThere || os.Getpid() == 1 || len(containerSigns()) > len(guessed.Warnings), nil
+		return ranThere || os.Getpid() == 1 || len(containerEnvVars()) > len(guessed.Warnings), nil
 	}
 	if !ranThere || command == "stop" || command == "version" {
 		return false, nil
@@ -79,9 +79,9 @@ func LinkRunsContainer(command string, stderr io.Writer) (bool, error) {
 		return false, nil
 	}
 	conflict := fmt.Errorf("an earlier version has ignored %s because of the environment (%s), and has kept its data in %s; "+
-		"to use that file, set its dataDir to this directory, or move the data aside", zoocfg, strings.Join(containerSigns(), ", "), guessed.Data)
+		"to use that file, set its dataDir to this directory, or move the data aside", zoocfg, strings.Join(containerEnvVars(), ", "), guessed.Data)
 	if command == "start" || command == "restart" {
-		return false, misconfigured(conflict)
+		return false, wrapAsMisconfigured(conflict)
 	}
 	_, _ = fmt.Fprintln(stderr, "warning:", conflict)
 	return true, nil

@@ -14,43 +14,43 @@ import (
 )
 
 // find returns a startup with the zoo.cfg that ZooKeeper's script would use.
-func (r *reading) find() (Startup, error) {
+func (r *envLoader) find() (Startup, error) {
 	named := r.file != "" && filepath.Base(r.file) != r.file
 	switch {
 	case named && r.dir == "":
-		return r.namedFile(r.file)
+		return r.startupForFile(r.file)
 	case named:
-		return r.runFilesIn(Startup{zoocfg: r.file}, r.dir, fixedDirectory)
+		return r.sourceEnvFilesIn(Startup{zoocfg: r.file}, r.dir, fixedDirectory)
 	case r.dir != "":
-		return r.fileIn(r.dir, fixedDirectory)
+		return r.startupForDir(r.dir, fixedDirectory)
 	}
 	if installDir := r.installation.Settings(); installDir != "" && r.hasSettings(installDir) {
-		return r.fileIn(installDir, defaultDirectory)
+		return r.startupForDir(installDir, defaultDirectory)
 	}
 	inWorkingDir := filepath.Join("conf", cmp.Or(r.file, "zoo.cfg")) // only earlier versions of this program looked there
 	for _, dir := range zkscripts.SystemDirectories {
 		if !r.hasSettings(dir) {
 			continue
 		}
-		s, err := r.fileIn(dir, defaultDirectory)
+		s, err := r.startupForDir(dir, defaultDirectory)
 		if err == nil && ospath.Exists(inWorkingDir) && !sameFile("conf", dir) {
 			err = fmt.Errorf("both %s and %s exist; name the directory with --config", inWorkingDir, s.zoocfg)
 		}
 		return s, err
 	}
 	if ospath.Exists(inWorkingDir) {
-		return r.onlyReadFilesIn(Startup{zoocfg: inWorkingDir}, "conf"), nil
+		return r.parseEnvFilesIn(Startup{zoocfg: inWorkingDir}, "conf"), nil
 	}
-	return r.fileIn("/etc/zookeeper", defaultDirectory)
+	return r.startupForDir("/etc/zookeeper", defaultDirectory)
 }
 
 // hasSettings reports whether dir holds the settings of a ZooKeeper installation. If it does, the search ends there, so
 // that a wrong ZOOCFG cannot lead to another installation.
-func (r *reading) hasSettings(dir string) bool {
+func (r *envLoader) hasSettings(dir string) bool {
 	if ospath.Exists(filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))) {
 		return true
 	}
-	s, _ := r.fileIn(dir, defaultDirectory) // the caller gets the error again
+	s, _ := r.startupForDir(dir, defaultDirectory) // the caller gets the error again
 	return ospath.Exists(s.zoocfg)
 }
 
@@ -83,16 +83,16 @@ func hasOwnData(zoocfg string) bool {
 	return own
 }
 
-// fileIn returns a startup for the settings in a directory. The settings are in the file that the command line names,
+// startupForDir returns a startup for the settings in a directory. The settings are in the file that the command line names,
 // or else in $ZOOCFG, or else in zoo.cfg. Unless dirIsFixed is set, zkEnv.sh may choose another directory.
-func (r *reading) fileIn(dir string, dirIsFixed bool) (Startup, error) {
-	s, err := r.runFilesIn(Startup{zoocfg: filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))}, dir, dirIsFixed)
+func (r *envLoader) startupForDir(dir string, dirIsFixed bool) (Startup, error) {
+	s, err := r.sourceEnvFilesIn(Startup{zoocfg: filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))}, dir, dirIsFixed)
 	if err != nil {
 		return s, err
 	}
 	if chosen := s.launch.Variables["ZOOCFGDIR"]; chosen != "" && !sameFile(chosen, dir) {
 		if !ospath.Exists(filepath.Join(chosen, cmp.Or(r.file, "zoo.cfg"))) && !ospath.Exists(s.launch.Variables["ZOOCFG"]) && !dirIsFixed {
-			return r.fileIn(dir, fixedDirectory)
+			return r.startupForDir(dir, fixedDirectory)
 		}
 		dir = chosen
 		s.zoocfg = filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))
@@ -105,11 +105,12 @@ func (r *reading) fileIn(dir string, dirIsFixed bool) (Startup, error) {
 	if r.file != "" || named == "" {
 		return s, nil
 	}
-	return r.followZooCfg(s, dir, named)
+	return r.applyZOOCFGVariable(s, dir, named)
 }
 
-// followZooCfg replaces the zoo.cfg of a startup with the file that ZOOCFG names, unless the server would then no longer find its data.
-func (r *reading) followZooCfg(s Startup, dir, named string) (Startup, error) {
+// applyZOOCFGVariable replaces the zoo.cfg of a startup with the file that ZOOCFG names, unless the server would then no longer
+// find its data.
+func (r *envLoader) applyZOOCFGVariable(s Startup, dir, named string) (Startup, error) {
 	defaultFile := s.zoocfg
 	if !filepath.IsAbs(named) && !sameFile(filepath.Dir(named), dir) {
 		named = filepath.Join(dir, named)

@@ -11,21 +11,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/settings/zkscripts"
 )
 
-// namedFile returns the startup for a zoo.cfg that is given by its path. In that case ZooKeeper reads the java.env of
+// startupForFile returns the startup for a zoo.cfg that is given by its path. In that case ZooKeeper reads the java.env of
 // the installation that contains zkServer.sh. Earlier versions of zabkeeper read the java.env next to the zoo.cfg, so
 // that file still applies if it has settings.
-func (r *reading) namedFile(zoocfg string) (Startup, error) {
+func (r *envLoader) startupForFile(zoocfg string) (Startup, error) {
 	dir := filepath.Dir(zoocfg)
-	local := r.onlyReadFilesIn(Startup{zoocfg: zoocfg}, dir)
+	local := r.parseEnvFilesIn(Startup{zoocfg: zoocfg}, dir)
 	installDir := r.installation.Settings()
 	if installDir == "" {
 		isSystemDir := slices.ContainsFunc(zkscripts.SystemDirectories, func(system string) bool { return sameFile(system, dir) })
 		if !isSystemDir && r.installation.ZkEnv() == "" {
 			return local, nil
 		}
-		return r.runFilesIn(local, dir, defaultDirectory)
+		return r.sourceEnvFilesIn(local, dir, defaultDirectory)
 	}
-	installed, err := r.runFilesIn(local, installDir, defaultDirectory)
+	installed, err := r.sourceEnvFilesIn(local, installDir, defaultDirectory)
 	if sameFile(installDir, dir) {
 		return installed, err
 	}
@@ -54,17 +54,17 @@ func chooseFiles(installed, local Startup, installedSettings map[string]string, 
 		return local, nil
 	}
 	conflict := fmt.Sprintf("java.env or zookeeper-env.sh has settings both in %s and in %s", installDir, filepath.Dir(local.zoocfg))
-	if err := checkProtectionKept(installed, local); err != nil {
+	if err := checkNotLessStrict(installed, local); err != nil {
 		return local, fmt.Errorf("%s, so name the directory with --config; in the first, %w", conflict, err)
 	}
 	return local.warn("%s; using the second, unlike ZooKeeper; name the directory with --config", conflict), nil
 }
 
-// checkProtectionKept returns an error if the second startup would accept a kind of client that the first one refuses.
-func checkProtectionKept(strict, other Startup) error {
+// checkNotLessStrict returns an error if the second startup would accept a kind of client that the first one refuses.
+func checkNotLessStrict(strict, other Startup) error {
 	strictSettings, _ := strict.settings() // the server reports the error when it starts
 	otherSettings, _ := other.settings()
-	if waivesCertificates(otherSettings, strictSettings) {
+	if dropsClientCertRequirement(otherSettings, strictSettings) {
 		return errRequiresCertificate
 	}
 	if !mentionsLogins(strictSettings) {
@@ -87,10 +87,10 @@ func checkProtectionKept(strict, other Startup) error {
 
 var errRequiresCertificate = errors.New("an option requires a certificate")
 
-// waivesCertificates reports whether the settings in 'strict' require a certificate from clients or other servers, and
+// dropsClientCertRequirement reports whether the settings in 'strict' require a certificate from clients or other servers, and
 // those in 'other' do not. If 'other' lacks the option clientAuth, it counts as requiring a certificate, because that
 // is the default.
-func waivesCertificates(other, strict map[string]string) bool {
+func dropsClientCertRequirement(other, strict map[string]string) bool {
 	for _, key := range []string{"-Dzookeeper.ssl.clientAuth", "-Dzookeeper.ssl.quorum.clientAuth"} {
 		if strings.EqualFold(strict[key], "need") && other[key] != "" && !strings.EqualFold(other[key], "need") {
 			return true

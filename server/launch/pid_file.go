@@ -30,7 +30,7 @@ func (s *Script) pidFile() (string, error) {
 		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
 	}
 	if file == "" {
-		return "", misconfigured(err)
+		return "", wrapAsMisconfigured(err)
 	}
 	return file, nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
-// Target is where a program on a server's machine asks whether the server serves clients.
-type Target struct {
+// HealthTarget is where a program on a server's machine asks whether the server serves clients.
+type HealthTarget struct {
 	Address string
 	Dialer  client.Dialer // nil unless the port accepts only TLS
 	// AsClient is set if this user cannot use the server's settings. The dialer then has the certificate
@@ -24,7 +24,7 @@ type Target struct {
 	ClientDialer client.Dialer
 }
 
-func (s Startup) target() (t Target, err error) {
+func (s Startup) healthTarget() (t HealthTarget, err error) {
 	p, err := s.resolve()
 	if err == nil {
 		t.Address, t.Dialer, err = p.ProbeTarget()
@@ -32,10 +32,10 @@ func (s Startup) target() (t Target, err error) {
 	return t, err
 }
 
-// Target returns where the command 'status' asks the server. A monitoring user may be unable to read myid, passwords
+// StatusTarget returns where the command 'status' asks the server. A monitoring user may be unable to read myid, passwords
 // and keys. For such a user, the port in the zoo.cfg is enough, as it is for ZooKeeper's script.
-func (s *Script) Target() (Target, error) {
-	t, err := s.target()
+func (s *Script) StatusTarget() (HealthTarget, error) {
+	t, err := s.healthTarget()
 	if err == nil {
 		if t.Dialer != nil {
 			t.ClientDialer, _ = s.clientDialer() // the server's own certificate may do
@@ -44,17 +44,17 @@ func (s *Script) Target() (Target, error) {
 	}
 	address, onlyTLS := config.ClientAddress(s.zoocfg, resolver.ThisHost()...)
 	if address == "" {
-		return Target{}, err
+		return HealthTarget{}, err
 	}
 	if !errors.Is(err, fs.ErrPermission) {
 		s.printWarning(err.Error())
 	}
-	t = Target{Address: address, AsClient: true}
+	t = HealthTarget{Address: address, AsClient: true}
 	if !onlyTLS {
 		return t, nil
 	}
 	if t.Dialer, err = s.clientDialer(); err != nil {
-		return Target{}, err
+		return HealthTarget{}, err
 	}
 	return t, nil
 }

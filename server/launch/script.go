@@ -47,12 +47,12 @@ func Prepare(ctx context.Context, command, dir, file string, stderr io.Writer) (
 	case command == "stop", command == "version":
 		s.printWarning(err.Error())
 	default:
-		return nil, misconfigured(err)
+		return nil, wrapAsMisconfigured(err)
 	}
 	return s, nil
 }
 
-func misconfigured(err error) error { return &server.Error{Cause: err, Misconfigured: true} }
+func wrapAsMisconfigured(err error) error { return &server.Error{Cause: err, Misconfigured: true} }
 
 func (s *Script) printWarning(text string) {
 	_, _ = fmt.Fprintln(s.invocation.stderr, "warning:", text)
@@ -62,7 +62,7 @@ func (s *Script) printWarning(text string) {
 func (s *Script) Plan() (*server.Plan, error) {
 	p, err := s.resolve()
 	if err != nil {
-		return nil, misconfigured(err)
+		return nil, wrapAsMisconfigured(err)
 	}
 	return p, nil
 }
@@ -72,12 +72,12 @@ func (s *Script) Plan() (*server.Plan, error) {
 // in dataDir. logDirectory therefore looks for the variable by parsing the operator's own files. It uses the value from
 // running the shell files only if parsing fails, or leads to a different zoo.cfg.
 func (s *Script) logDirectory(data string) string {
-	read, _ := (&reading{invocation: s.invocation}).find() // even with an error, the result names the most likely files
+	read, _ := (&envLoader{invocation: s.invocation}).find() // even with an error, the result names the most likely files
 	logs, err := read.launch.Variable(read.zoocfg, "ZOO_LOG_DIR")
 	if err != nil || !sameFile(read.zoocfg, s.zoocfg) {
 		logs = s.variable("ZOO_LOG_DIR")
 	}
-	if logs != "" && server.Writable(logs) == nil {
+	if logs != "" && server.CheckWritable(logs) == nil {
 		return logs
 	}
 	return cmp.Or(os.Getenv("ZOO_LOG_DIR"), data)
@@ -108,7 +108,7 @@ func (s *Script) CheckDataExists() error {
 	}
 	for _, dir := range []string{p.Config.Data, p.Config.DataLogDir} {
 		if folder := filepath.Join(dir, "version-2"); dir != "" && !ospath.Exists(folder) {
-			return misconfigured(fmt.Errorf("%s is missing, and %s is set; mount the disk, or create the directory", folder, name))
+			return wrapAsMisconfigured(fmt.Errorf("%s is missing, and %s is set; mount the disk, or create the directory", folder, name))
 		}
 	}
 	return nil
@@ -117,8 +117,8 @@ func (s *Script) CheckDataExists() error {
 // launchVariable passes a config.Launch from 'zkServer.sh start' to the server process that it starts.
 const launchVariable = "ZABKEEPER_LAUNCH"
 
-// Inherited returns what Script.Start has handed to this process, if that has started it.
-func Inherited() (origin server.Origin, err error) {
+// InheritedOrigin returns what Script.Start has handed to this process, if that has started it.
+func InheritedOrigin() (origin server.Origin, err error) {
 	text := os.Getenv(launchVariable)
 	if text == "" {
 		return origin, nil
@@ -136,14 +136,14 @@ const (
 	takeoverWait = 10 * time.Second
 )
 
-// waitForFailure returns how long a server may need to fail. A ZooKeeper that systemd runs has no PID file, so only its
+// startupFailureTimeout returns how long a server may need to fail. A ZooKeeper that systemd runs has no PID file, so only its
 // port shows it.
-func waitForFailure(ctx context.Context, plan *server.Plan) time.Duration {
+func startupFailureTimeout(ctx context.Context, plan *server.Plan) time.Duration {
 	_, zooKeepers, _ := server.HoldsData(plan.Config.Data) // the server reports an error
 	if !zooKeepers {
 		return startupWait
 	}
-	address, _, _ := plan.Reach() // without an address, the dial fails
+	address, _, _ := plan.LocalClientEndpoint() // without an address, the dial fails
 	c, err := resolver.DialWithin(ctx, startupWait, address)
 	if err != nil {
 		return startupWait
@@ -181,7 +181,7 @@ func (s *Script) Start(ctx context.Context) (output string, err error) {
 		return "", err
 	}
 	output = filepath.Join(logs, "zookeeper.out")
-	wait := waitForFailure(ctx, plan) // before the server itself answers at that port
+	wait := startupFailureTimeout(ctx, plan) // before the server itself answers at that port
 	child, err := s.spawn(output)
 	if err != nil {
 		return "", err
@@ -215,6 +215,6 @@ func (s *Script) spawn(output string) (*exec.Cmd, error) {
 	child.Env = append(os.Environ(), launchVariable+"="+string(launch))
 	// Under the name of the link, the child would act as zkServer.sh again.
 	child.Args[0] = "zabkeeper"
-	child.Stdout, child.Stderr, child.SysProcAttr = log, log, detached()
+	child.Stdout, child.Stderr, child.SysProcAttr = log, log, detachedProcAttr()
 	return child, child.Start()
 }

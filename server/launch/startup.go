@@ -94,18 +94,18 @@ func (inv *invocation) hasConfigFlag() bool {
 	return inv.dir != "" && inv.dir != os.Getenv("ZOOCFGDIR")
 }
 
-// reading is one way to find out what ZooKeeper's shell files, such as zkEnv.sh and java.env, set for an invocation:
+// envLoader is one way to find out what ZooKeeper's shell files, such as zkEnv.sh and java.env, set for an invocation:
 // either by running them in bash, or by parsing them.
-type reading struct {
+type envLoader struct {
 	*invocation
 	// source runs the shell files, as zkscripts.Sourcing.Run does. If this field is nil, package config parses them
 	// instead.
 	source func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error)
 }
 
-// onlyReadFilesIn makes a startup parse the shell files in dir, without running them. It is for files that ZooKeeper's
+// parseEnvFilesIn makes a startup parse the shell files in dir, without running them. It is for files that ZooKeeper's
 // script would not run, and that may belong to anyone, such as those beside /tmp/zoo.cfg.
-func (inv *invocation) onlyReadFilesIn(s Startup, dir string) Startup {
+func (inv *invocation) parseEnvFilesIn(s Startup, dir string) Startup {
 	s.launch = config.Launch{Variables: inv.installation.Variables()}
 	s.launch.Variables["ZOOCFGDIR"] = dir
 	return s
@@ -117,10 +117,10 @@ const (
 	defaultDirectory = false // zkEnv.sh may choose another one
 )
 
-// runFilesIn gives a startup the variables of zkEnv.sh and of the shell files in dir. If the files cannot be run, they
+// sourceEnvFilesIn gives a startup the variables of zkEnv.sh and of the shell files in dir. If the files cannot be run, they
 // are only parsed.
-func (r *reading) runFilesIn(s Startup, dir string, dirIsFixed bool) (Startup, error) {
-	s = r.onlyReadFilesIn(s, dir)
+func (r *envLoader) sourceEnvFilesIn(s Startup, dir string, dirIsFixed bool) (Startup, error) {
+	s = r.parseEnvFilesIn(s, dir)
 	if r.source == nil {
 		return s, nil
 	}
@@ -137,11 +137,11 @@ func (r *reading) runFilesIn(s Startup, dir string, dirIsFixed bool) (Startup, e
 
 // startup returns the startup for an invocation. Even if it returns an error, the result names the most likely zoo.cfg.
 func (inv *invocation) startup(ctx context.Context) (Startup, error) {
-	read, readErr := (&reading{invocation: inv}).find()
+	read, readErr := (&envLoader{invocation: inv}).find()
 	source := func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error) {
 		return s.Run(ctx, dir, dirIsFixed)
 	}
-	sourced, err := (&reading{inv, source}).find()
+	sourced, err := (&envLoader{inv, source}).find()
 	if readErr == nil {
 		_, readErr = read.requiredLogins()
 	}
@@ -155,7 +155,7 @@ func (inv *invocation) startup(ctx context.Context) (Startup, error) {
 	case readErr != nil:
 		return sourced, nil
 	}
-	return chooseReading(read, sourced), nil
+	return chooseParsedOrSourced(read, sourced), nil
 }
 
 // dataLeftBehindError refuses a start on an empty tree, where zkEnv.sh leads away from the zoo.cfg of a server with data.
@@ -166,26 +166,26 @@ func (e *dataLeftBehindError) Error() string {
 		e.chosen, e.withData)
 }
 
-// chooseReading chooses between the result of parsing the shell files (the argument 'read') and that of running them in
+// chooseParsedOrSourced chooses between the result of parsing the shell files (the argument 'read') and that of running them in
 // bash (the argument 'sourced'). It prefers the latter, unless only the former requires a login or a certificate.
-func chooseReading(read, sourced Startup) Startup {
+func chooseParsedOrSourced(read, sourced Startup) Startup {
 	if !sameFile(read.zoocfg, sourced.zoocfg) {
 		return sourced
 	}
-	different := differences(read, sourced)
-	if len(different) == 0 || checkProtectionKept(sourced, read) != nil {
+	different := differingSettings(read, sourced)
+	if len(different) == 0 || checkNotLessStrict(sourced, read) != nil {
 		return sourced
 	}
-	if err := checkProtectionKept(read, sourced); err != nil {
+	if err := checkNotLessStrict(read, sourced); err != nil {
 		return read.warn("ZooKeeper's script would differ in %s, but is not followed, because %v; remove that option if it is not meant",
 			strings.Join(different, ", "), err)
 	}
 	return sourced
 }
 
-// differences names the settings in which two startups for one zoo.cfg differ. The first must be valid. The result
+// differingSettings names the settings in which two startups for one zoo.cfg differ. The first must be valid. The result
 // has no values of settings, because they may be passwords.
-func differences(a, b Startup) (names []string) {
+func differingSettings(a, b Startup) (names []string) {
 	if _, err := b.requiredLogins(); err != nil {
 		names = append(names, "an option that cannot be used")
 	}

@@ -109,7 +109,7 @@ func TestStartsOfAnInstallation(t *testing.T) {
 		if got := describe(s, err); got != test.link {
 			t.Errorf("%s after %q: the link is %s, want %s: %v", test.name, test.lastRun, got, test.link, err)
 		}
-		launch, _, err := checkedLaunch(t.Context(), zoocfg, io.Discard)
+		launch, _, err := launchForCheck(t.Context(), zoocfg, io.Discard)
 		if got := describe(Startup{zoocfg: zoocfg, launch: launch}, err); got != test.link && sameFile(s.zoocfg, zoocfg) {
 			t.Errorf("%s after %q: the check finds %s, want %s: %v", test.name, test.lastRun, got, test.link, err)
 		}
@@ -161,12 +161,12 @@ func TestCheckPredictsThatDataIsLeftBehind(t *testing.T) {
 	for dir, refused := range map[string]bool{"conf": true, "site": true, "third": false} {
 		zoocfg := filepath.Join(home, dir, "zoo.cfg")
 		t.Setenv("ZOOCFGDIR", "")
-		_, _, err := checkedLaunch(t.Context(), zoocfg, io.Discard)
+		_, _, err := launchForCheck(t.Context(), zoocfg, io.Discard)
 		_, left := errors.AsType[*dataLeftBehindError](err)
 		require.Equal(t, refused, left, "%s: %v", dir, err)
 
 		t.Setenv("ZOOCFGDIR", filepath.Dir(zoocfg))
-		_, _, err = checkedLaunch(t.Context(), zoocfg, io.Discard)
+		_, _, err = launchForCheck(t.Context(), zoocfg, io.Discard)
 		require.NoError(t, err, dir)
 	}
 }
@@ -212,12 +212,12 @@ func TestLinkRunsOnlyWhatZooKeeperWould(t *testing.T) {
 func TestCheckRunsNothingThatOthersCanChange(t *testing.T) {
 	home := install(t, "", map[string]string{"bin/zkEnv.sh": usualZkEnv + ": >HOME/ran"})
 	require.NoError(t, os.Chmod(home+"/bin", 0o777))
-	_, warnings, err := checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
+	_, warnings, err := launchForCheck(t.Context(), home+"/conf/zoo.cfg", io.Discard)
 	if err != nil || ospath.Exists(home+"/ran") || !strings.Contains(warnings.Error(), "another user") {
 		t.Errorf("ran %t, with the warnings %v: %v", ospath.Exists(home+"/ran"), warnings, err)
 	}
 	t.Setenv("ZOOBINDIR", home+"/bin")
-	_, _, err = checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
+	_, _, err = launchForCheck(t.Context(), home+"/conf/zoo.cfg", io.Discard)
 	if want := os.Geteuid() != 0; err != nil || ospath.Exists(home+"/ran") != want {
 		t.Errorf("with ZOOBINDIR: ran %t, want %t: %v", ospath.Exists(home+"/ran"), want, err)
 	}
@@ -227,7 +227,7 @@ func TestCheckRunsNothingThatOthersCanChange(t *testing.T) {
 func TestCheckForServeNamesALostLogin(t *testing.T) {
 	home := install(t, "", map[string]string{"bin/zkServer.sh": "#!/bin/bash", "conf/a.conf": "JVMFLAGS='" + requireDigest + "'",
 		"bin/zkEnv.sh": usualZkEnv + `for f in "$ZOOCFGDIR"/*.conf; do . "$f"; done`})
-	if _, _, err := checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard); err == nil || !strings.Contains(err.Error(), "requires a login") {
+	if _, _, err := launchForCheck(t.Context(), home+"/conf/zoo.cfg", io.Discard); err == nil || !strings.Contains(err.Error(), "requires a login") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -241,7 +241,7 @@ func TestCheckAsRootRunsNothingOfOtherUsers(t *testing.T) {
 		if foreign != "" {
 			require.NoError(t, os.Chown(filepath.Join(home, foreign), 1000, 1000))
 		}
-		_, warnings, _ := checkedLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
+		_, warnings, _ := launchForCheck(t.Context(), home+"/conf/zoo.cfg", io.Discard)
 		if ran := ospath.Exists(home + "/ran"); ran != (foreign == "") || ran == strings.Contains(warnings.Error(), "another user") {
 			t.Errorf("another user owns %q: ran %t, with the warnings %v", foreign, ran, warnings)
 		}

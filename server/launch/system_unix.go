@@ -21,5 +21,5 @@ func belongsTo(file string, user int) bool {
 	return ok && int(stat.Uid) == user
 }
 
-// detached makes a program independent of the terminal.
-func detached() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+// detachedProcAttr makes a program independent of the terminal.
+func detachedProcAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }

@@ -11,7 +11,7 @@ func becomeUser(int) error { return errors.ErrUnsupported }
 
 func belongsTo(string, int) bool { return false }
 
-// detached makes a program independent of the console.
-func detached() *syscall.SysProcAttr {
+// detachedProcAttr makes a program independent of the console.
+func detachedProcAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{CreationFlags: windows.DETACHED_PROCESS | windows.CREATE_NEW_PROCESS_GROUP}
 }

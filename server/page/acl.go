@@ -32,12 +32,12 @@ func writeACL(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	seen, err := seenVersion(ctx, c, r)
+	seen, err := expectedVersion(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}
 	_, err = c.SetACL(ctx, r.FormValue("path"), acl, seen)
-	return nil, outcomeOf(err)
+	return nil, writeOutcomeError(err)
 }
 
 // defaultACL returns the ACL that 'zabkeeper create' would give a new node.

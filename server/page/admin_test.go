@@ -129,7 +129,7 @@ func TestSessionsAreShared(t *testing.T) {
 // TestLimitsOfSessions: at a limit, the longest idle session ends, but never one that is in use.
 func TestLimitsOfSessions(t *testing.T) {
 	for name, limit := range map[string]int{"one address": sessionsPerHostMax, "many addresses": clientsMax} {
-		c := clients{open: map[string]*entry{}}
+		c := sessionPool{open: map[string]*entry{}}
 		for i := range limit {
 			e := &entry{host: "own", requests: 1, lastUsed: time.Unix(int64(i), 0), ready: make(chan struct{}), idle: time.NewTimer(time.Hour)}
 			close(e.ready)
@@ -138,9 +138,9 @@ func TestLimitsOfSessions(t *testing.T) {
 			}
 			c.open[fmt.Sprint(i)] = e
 		}
-		require.False(t, c.makeRoom("own"), name)
+		require.False(t, c.evictForNewSession("own"), name)
 		c.open["3"].requests, c.open["5"].requests = 0, 0
-		require.True(t, c.makeRoom("own"), name)
+		require.True(t, c.evictForNewSession("own"), name)
 		require.NotContains(t, c.open, "3", name)
 		require.Len(t, c.open, limit-1, name)
 	}

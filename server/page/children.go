@@ -34,13 +34,13 @@ type kind struct {
 // read its parent.
 func kindOf(ctx context.Context, c *client.Client, znode string) (kind, error) {
 	mode, ttl, err := c.Kind(ctx, znode)
-	if isOutOfReach(err) || errors.Is(err, client.ErrUnsupported) {
+	if isNoNodeOrNoAuth(err) || errors.Is(err, client.ErrUnsupported) {
 		return kind{}, nil
 	}
 	return kind{Container: mode == client.ModeContainer, TTL: ttl.Milliseconds()}, err
 }
 
-func isOutOfReach(err error) bool {
+func isNoNodeOrNoAuth(err error) bool {
 	return errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNoAuth)
 }
 

@@ -28,8 +28,8 @@ var (
 	errTooMany = errors.New("too many browsers are waiting for this server; try again")
 )
 
-// clients holds the sessions of browsers by address, certificate and login.
-type clients struct {
+// sessionPool holds the sessions of browsers by address, certificate and login.
+type sessionPool struct {
 	mu   sync.Mutex
 	open map[string]*entry
 }
@@ -48,7 +48,7 @@ type entry struct {
 
 // use calls do with the client of a browser. The argument 'authorization' is the HTTP header: either
 // empty, or "SCHEME BASE64", where BASE64 encodes user:password.
-func (c *clients) use(ctx context.Context, b Browser, authorization string, do func(*client.Client) error) error {
+func (c *sessionPool) use(ctx context.Context, b Browser, authorization string, do func(*client.Client) error) error {
 	key := fmt.Sprintf("%s %x %s", b.Address(), sha256.Sum256([]byte(b.Certificate())), authorization)
 	e, err := c.acquire(key, b, authorization)
 	if err != nil {
@@ -66,7 +66,7 @@ func (c *clients) use(ctx context.Context, b Browser, authorization string, do f
 	return do(e.client)
 }
 
-func (c *clients) acquire(key string, b Browser, authorization string) (*entry, error) {
+func (c *sessionPool) acquire(key string, b Browser, authorization string) (*entry, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.open[key]; e != nil && e.hasFailed() {
@@ -74,7 +74,7 @@ func (c *clients) acquire(key string, b Browser, authorization string) (*entry, 
 	}
 	e := c.open[key]
 	if e == nil {
-		if !c.makeRoom(b.Address()) {
+		if !c.evictForNewSession(b.Address()) {
 			return nil, errTooMany
 		}
 		e = &entry{ready: make(chan struct{}), host: b.Address()}
@@ -90,17 +90,17 @@ func (c *clients) acquire(key string, b Browser, authorization string) (*entry, 
 	return e, nil
 }
 
-func (c *clients) release(e *entry) {
+func (c *sessionPool) release(e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.requests--
 	e.lastUsed = time.Now()
 }
 
-// makeRoom reports whether an address can open another session. At a limit, it closes the longest
+// evictForNewSession reports whether an address can open another session. At a limit, it closes the longest
 // idle one, whose browser gets a new one with its next request. Refusing instead would lock out all
 // users of a tunnel after a few wrong passwords. The caller must hold c.mu.
-func (c *clients) makeRoom(host string) bool {
+func (c *sessionPool) evictForNewSession(host string) bool {
 	keys := slices.Collect(maps.Keys(c.open))
 	ofHost := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return c.open[key].host != host })
 	if len(ofHost) >= sessionsPerHostMax {
@@ -117,7 +117,7 @@ func (c *clients) makeRoom(host string) bool {
 }
 
 // check returns an error unless the server answers a browser's requests.
-func (c *clients) check(ctx context.Context, b Browser, authorization string) error {
+func (c *sessionPool) check(ctx context.Context, b Browser, authorization string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	err := c.use(ctx, b, authorization, func(session *client.Client) error {
@@ -184,7 +184,7 @@ func parseLogin(authorization string) (scheme, login string, err error) {
 	return scheme, login, nil
 }
 
-func (c *clients) drop(key string, e *entry) {
+func (c *sessionPool) drop(key string, e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.open[key] == e {
@@ -193,7 +193,7 @@ func (c *clients) drop(key string, e *entry) {
 }
 
 // remove ends a session. The caller must hold c.mu.
-func (c *clients) remove(key string) {
+func (c *sessionPool) remove(key string) {
 	c.open[key].end()
 	delete(c.open, key)
 }
@@ -211,7 +211,7 @@ func (e *entry) end() {
 	}()
 }
 
-func (c *clients) close() {
+func (c *sessionPool) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range c.open {

@@ -32,22 +32,22 @@ var errSilent = errors.New("it has not answered a question about itself in time,
 func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 	own := remote.Asker{Dial: p.opt.Status, Timeout: remote.AskTime}.Server(r.Context(), "")
 	if own.Self == nil { // without this server's reply, the members are unknown
-		refuse(w, errSilent)
+		respondError(w, errSilent)
 		return
 	}
 	others := remote.Asker{Dial: p.opt.Others, TLS: p.opt.Others != nil, Timeout: remote.AskTime}
 	all := others.WithOthers(r.Context(), []diagnosis.Server{own})
-	slices.SortStableFunc(all, func(a, b diagnosis.Server) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortStableFunc(all, func(a, b diagnosis.Server) int { return cmp.Compare(a.ID, b.ID) })
 	var servers []server
 	for i := range all {
 		s := describeServer(&all[i])
-		s.Self = s.Number == own.Number
+		s.Self = s.Number == own.ID
 		s.Voter = s.Voter || len(all) == 1
 		servers = append(servers, s)
 	}
 	answer := map[string]any{"servers": servers, "verdict": withoutZnodes(diagnosis.Diagnose(all))}
 	if leader := diagnosis.UnreachedLeader(all); leader != nil {
-		answer["unreached_leader"] = leader.Number
+		answer["unreached_leader"] = leader.ID
 	}
 	respond(w, answer)
 }
@@ -73,7 +73,7 @@ func describeServer(d *diagnosis.Server) server {
 		s.ServerStatus = d.Self.ServerStatus
 		s.Figures = d.Self.Figures
 	}
-	s.Number = d.Number
+	s.Number = d.ID
 	if d.Member != nil {
 		s.Voter = !d.Member.Observer
 	}

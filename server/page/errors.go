@@ -33,8 +33,8 @@ func isInterruption(err error) bool {
 	return isOutage(err) || errors.Is(err, client.ErrSessionExpired) || errors.Is(err, client.ErrClosed)
 }
 
-// outcomeOf returns the error to report for a write. Every action passes its write's error through it.
-func outcomeOf(err error) error {
+// writeOutcomeError returns the error to report for a write. Every action passes its write's error through it.
+func writeOutcomeError(err error) error {
 	if isInterruption(err) && !errors.Is(err, client.ErrNotSent) {
 		return errUnknownOutcome
 	}
@@ -55,8 +55,8 @@ func isServing(ctx context.Context, c *client.Client) bool {
 	return err == nil || errors.Is(err, client.ErrNoAuth)
 }
 
-// refuse responds with an error message and the closest HTTP status.
-func refuse(w http.ResponseWriter, err error) {
+// respondError responds with an error message and the closest HTTP status.
+func respondError(w http.ResponseWriter, err error) {
 	status := http.StatusServiceUnavailable
 	for _, mapping := range []struct {
 		err    error

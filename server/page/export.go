@@ -25,15 +25,15 @@ var (
 	errExporting = errors.New("other exports are running; try again, or use 'zabkeeper export'")
 )
 
-// oneAtATime limits the memory of exports, each of which holds its whole response until it is sent.
-func (p *Page) oneAtATime(export http.HandlerFunc) http.HandlerFunc {
+// serialize limits the memory of exports, each of which holds its whole response until it is sent.
+func (p *Page) serialize(export http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case p.exporting <- struct{}{}:
 			defer func() { <-p.exporting }()
 			export(w, r)
 		case <-time.After(exportWait):
-			refuse(w, errExporting)
+			respondError(w, errExporting)
 		case <-r.Context().Done():
 		}
 	}

@@ -45,7 +45,7 @@ type Browser interface {
 type Page struct {
 	opt     Options
 	mux     *http.ServeMux
-	clients clients
+	clients sessionPool
 	// exporting has an element while an export is being read or sent.
 	exporting chan struct{}
 	// actionTimeout is how long an action may take. Tests lengthen it.
@@ -57,7 +57,7 @@ func New(o Options) *Page {
 	p := &Page{
 		opt:           o,
 		mux:           http.NewServeMux(),
-		clients:       clients{open: map[string]*entry{}},
+		clients:       sessionPool{open: map[string]*entry{}},
 		exporting:     make(chan struct{}, 1),
 		actionTimeout: requestTimeout,
 	}
@@ -79,14 +79,14 @@ func New(o Options) *Page {
 	p.mux.HandleFunc("GET /api/stat", p.asUser(readStat))
 	p.mux.HandleFunc("GET /api/acl", p.asUser(readACL))
 	p.mux.HandleFunc("GET /api/search", p.asUser(searchNames))
-	p.mux.HandleFunc("GET /api/subtree", p.oneAtATime(p.insteadOf("export", p.exportSubtree)))
-	p.mux.HandleFunc("GET /api/deletion", p.insteadOf("deleteall", p.ifWritable(describeDeletion)))
+	p.mux.HandleFunc("GET /api/subtree", p.serialize(p.asUserWithCLIHint("export", p.exportSubtree)))
+	p.mux.HandleFunc("GET /api/deletion", p.asUserWithCLIHint("deleteall", p.ifWritable(describeDeletion)))
 	p.mux.HandleFunc("GET /api/default-acl", p.asUser(p.ifWritable(describeDefaultACL)))
 	// Forms on other sites can send POST requests, but not PUT or DELETE.
 	p.mux.HandleFunc("PUT /api/node", p.asUser(p.ifWritable(writeNode)))
 	p.mux.HandleFunc("DELETE /api/node", p.asUser(p.ifWritable(deleteNode)))
-	p.mux.HandleFunc("PUT /api/subtree", p.insteadOf("import", p.ifWritable(importSubtree)))
-	p.mux.HandleFunc("DELETE /api/subtree", p.insteadOf("deleteall", p.ifWritable(deleteSubtree)))
+	p.mux.HandleFunc("PUT /api/subtree", p.asUserWithCLIHint("import", p.ifWritable(importSubtree)))
+	p.mux.HandleFunc("DELETE /api/subtree", p.asUserWithCLIHint("deleteall", p.ifWritable(deleteSubtree)))
 	p.mux.HandleFunc("PUT /api/acl", p.asUser(p.ifWritable(writeACL)))
 	return p
 }
@@ -115,8 +115,8 @@ type action func(ctx context.Context, c *client.Client, r *http.Request) (any, e
 // asUser runs an action as the user who logged in.
 func (p *Page) asUser(do action) http.HandlerFunc { return p.handler(do, errSlow) }
 
-// insteadOf is asUser for an action on a subtree, which a command can do without a time limit.
-func (p *Page) insteadOf(command string, do action) http.HandlerFunc {
+// asUserWithCLIHint is asUser for an action on a subtree, which a command can do without a time limit.
+func (p *Page) asUserWithCLIHint(command string, do action) http.HandlerFunc {
 	return p.handler(do, fmt.Errorf("%w; for a large subtree, use 'zabkeeper %s'", errSlow, command))
 }
 
@@ -127,7 +127,7 @@ func (p *Page) handler(do action, tooSlow error) http.HandlerFunc {
 		defer cancel()
 		b, err := p.opt.Admit(r)
 		if err != nil {
-			refuse(w, err)
+			respondError(w, err)
 			return
 		}
 		var result any
@@ -142,7 +142,7 @@ func (p *Page) handler(do action, tooSlow error) http.HandlerFunc {
 			err = errNotSent
 		}
 		if err != nil {
-			refuse(w, err)
+			respondError(w, err)
 			return
 		}
 		respond(w, result)
@@ -158,7 +158,7 @@ func (p *Page) Guard(logIn bool, next http.Handler) http.Handler {
 			err = p.clients.check(r.Context(), b, r.Header.Get("Authorization"))
 		}
 		if err != nil {
-			refuse(w, err)
+			respondError(w, err)
 			return
 		}
 		next.ServeHTTP(w, withPlainLogin(r))

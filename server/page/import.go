@@ -45,7 +45,7 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ an
 	}
 	topACL, err := checkFile(file)
 	if err == nil {
-		err = checkTop(ctx, c, query.Get("path"), topACL)
+		err = checkImportRoot(ctx, c, query.Get("path"), topACL)
 	}
 	if err != nil {
 		return nil, err
@@ -127,9 +127,9 @@ func checkFile(file []byte) (topACL []client.ACL, _ error) {
 	}
 }
 
-// checkTop refuses a top that cannot be created. It also refuses one that has no children and is
+// checkImportRoot refuses a top that cannot be created. It also refuses one that has no children and is
 // more open than the file's: such a znode was made to receive the import, and would expose it.
-func checkTop(ctx context.Context, c *client.Client, root string, wanted []client.ACL) error {
+func checkImportRoot(ctx context.Context, c *client.Client, root string, wanted []client.ACL) error {
 	acl, stat, err := c.GetACL(ctx, root)
 	if errors.Is(err, client.ErrNoNode) {
 		if _, found, err := c.Exists(ctx, wire.Parent(root)); err == nil && !found {

@@ -48,7 +48,7 @@ func (list *listing) showAsLock(ctx context.Context, c *client.Client, dir, pref
 	list.Lock.Holders = append([]child{}, queue[:min(len(holders), describedMax)]...)
 	rows := append(queue, others...)
 	if prefix != "" { // the filter also applies to the names that the page shows
-		if err := nameParticipants(ctx, c, rows); err != nil {
+		if err := readParticipantNames(ctx, c, rows); err != nil {
 			return err
 		}
 		rows = slices.DeleteFunc(rows, func(row child) bool {
@@ -57,7 +57,7 @@ func (list *listing) showAsLock(ctx context.Context, c *client.Client, dir, pref
 	}
 	rows = rows[max(min(skip, len(rows)), 0):]
 	list.Children, list.More = rows[:min(len(rows), pageLength)], len(rows) > pageLength
-	return errors.Join(nameParticipants(ctx, c, list.Children), nameParticipants(ctx, c, list.Lock.Holders))
+	return errors.Join(readParticipantNames(ctx, c, list.Children), readParticipantNames(ctx, c, list.Lock.Holders))
 }
 
 // rowsOfLock returns the rows of a lock's participants, which may be in several folders, and of the other children of
@@ -70,7 +70,7 @@ func rowsOfLock(ctx context.Context, c *client.Client, dir string, znodes []stri
 	}
 	for folder := range folders {
 		for page, err := range c.Pages(ctx, folder, client.PageOptions{Stats: true}) {
-			if err != nil && !isOutOfReach(err) {
+			if err != nil && !isNoNodeOrNoAuth(err) {
 				return nil, nil, err
 			}
 			for _, listed := range page.Children {
@@ -89,8 +89,8 @@ func rowsOfLock(ctx context.Context, c *client.Client, dir string, znodes []stri
 // participantBytesMax is the longest data of a contender that the page treats as a participant's name.
 const participantBytesMax = 100
 
-// nameParticipants reads the names that the participants among some rows have stored.
-func nameParticipants(ctx context.Context, c *client.Client, rows []child) error {
+// readParticipantNames reads the names that the participants among some rows have stored.
+func readParticipantNames(ctx context.Context, c *client.Client, rows []child) error {
 	for batch := range slices.Chunk(rows, pageLength) {
 		var reads client.Reads
 		var contenders []*child

@@ -84,10 +84,10 @@ func readStat(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	return describe(&s), err
 }
 
-// seenVersion returns the version of a znode that the browser has seen. If the browser also sends the znode's czxid,
+// expectedVersion returns the version of a znode that the browser has seen. If the browser also sends the znode's czxid,
 // and the znode has since been deleted and created again, it returns ErrNodeReplaced. The version alone cannot show
 // that, because a new znode starts at version 0 again.
-func seenVersion(ctx context.Context, c *client.Client, r *http.Request) (int32, error) {
+func expectedVersion(ctx context.Context, c *client.Client, r *http.Request) (int32, error) {
 	seen, err := version(r)
 	if err != nil || r.FormValue("czxid") == "" {
 		return seen, err
@@ -120,12 +120,12 @@ func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, err
 	if create {
 		return nil, createNode(ctx, c, path, data, r.URL.Query()["acl"])
 	}
-	seen, err := seenVersion(ctx, c, r)
+	seen, err := expectedVersion(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}
 	_, err = c.Set(ctx, path, data, seen)
-	return nil, outcomeOf(err)
+	return nil, writeOutcomeError(err)
 }
 
 // createNode gives the new node the default ACL if there are no entries.
@@ -142,7 +142,7 @@ func createNode(ctx context.Context, c *client.Client, path string, data []byte,
 	if errors.Is(err, client.ErrNoNode) {
 		return missingParent(path)
 	}
-	return outcomeOf(err)
+	return writeOutcomeError(err)
 }
 
 func missingParent(path string) error {
@@ -150,9 +150,9 @@ func missingParent(path string) error {
 }
 
 func deleteNode(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
-	seen, err := seenVersion(ctx, c, r)
+	seen, err := expectedVersion(ctx, c, r)
 	if err != nil {
 		return nil, err
 	}
-	return nil, outcomeOf(c.Delete(ctx, r.FormValue("path"), seen))
+	return nil, writeOutcomeError(c.Delete(ctx, r.FormValue("path"), seen))
 }

@@ -30,21 +30,21 @@ type visitor struct {
 
 // session is what the page shows of a session.
 type session struct {
-	ID         string         `json:"id"`
-	Own        bool           `json:"own,omitempty"` // it is the visitor's
-	Server     uint32         `json:"server"`
-	Connected  bool           `json:"connected"` // to this server
-	Address    string         `json:"address,omitempty"`
-	Identities []string       `json:"identities,omitempty"`
-	TimeoutMs  int32          `json:"timeout_ms"`
-	Since      int64          `json:"since,omitempty"`
-	Requests   uint64         `json:"requests"`
-	Ephemerals part[top.Path] `json:"ephemerals"`
-	Watches    part[top.Path] `json:"watches"`
+	ID         string           `json:"id"`
+	Own        bool             `json:"own,omitempty"` // it is the visitor's
+	Server     uint32           `json:"server"`
+	Connected  bool             `json:"connected"` // to this server
+	Address    string           `json:"address,omitempty"`
+	Identities []string         `json:"identities,omitempty"`
+	TimeoutMs  int32            `json:"timeout_ms"`
+	Since      int64            `json:"since,omitempty"`
+	Requests   uint64           `json:"requests"`
+	Ephemerals pageOf[top.Path] `json:"ephemerals"`
+	Watches    pageOf[top.Path] `json:"watches"`
 }
 
-// part is one page of a list.
-type part[T any] struct {
+// pageOf is one page of a list.
+type pageOf[T any] struct {
 	Items      []T `json:"items"`
 	Skipped    int `json:"skipped"`
 	PageLength int `json:"page_length"`
@@ -52,12 +52,12 @@ type part[T any] struct {
 	Total      int `json:"total"` // also counts those that the visitor may not see
 }
 
-// partOf returns the page that begins at 'skip', or the last one if the list has become too short for that.
-func partOf[T any](all []T, skip string, length, total int) part[T] {
+// paginate returns the page that begins at 'skip', or the last one if the list has become too short for that.
+func paginate[T any](all []T, skip string, length, total int) pageOf[T] {
 	from, _ := strconv.Atoi(skip) // 0 after an error
 	from = max(min(from, (len(all)-1)/length*length), 0)
 	items := append([]T{}, all[from:min(from+length, len(all))]...)
-	return part[T]{Items: items, Skipped: from, PageLength: length, Count: len(all), Total: total}
+	return pageOf[T]{Items: items, Skipped: from, PageLength: length, Count: len(all), Total: total}
 }
 
 // asVisitor responds with what a function returns for the browser's rights.
@@ -103,9 +103,9 @@ func (v *visitor) visible(paths []top.Path) []top.Path {
 	return slices.DeleteFunc(paths, func(p top.Path) bool { return !v.sees(p.Path) })
 }
 
-// finds returns a test for the sessions that a search for a text lists. Anyone can read a session's ID in the stat of
+// searchFilter returns a test for the sessions that a search for a text lists. Anyone can read a session's ID in the stat of
 // its znodes, so a whole ID finds it at any server.
-func (v *visitor) finds(text string) func(*top.Session) bool {
+func (v *visitor) searchFilter(text string) func(*top.Session) bool {
 	id, _ := parseSession(text) // 0 after an error, which matches no session
 	return func(s *top.Session) bool {
 		if s.ID == id {
@@ -131,7 +131,7 @@ func parseSession(text string) (uint64, error) {
 func (p *Page) listSessions(v *visitor, r *http.Request) (any, error) {
 	var found []*top.Session
 	all, here := p.opt.Sessions.Sessions(), 0
-	finds := v.finds(strings.TrimSpace(r.FormValue("find")))
+	finds := v.searchFilter(strings.TrimSpace(r.FormValue("find")))
 	for i := range all {
 		if all[i].Connection != 0 {
 			here++
@@ -141,13 +141,13 @@ func (p *Page) listSessions(v *visitor, r *http.Request) (any, error) {
 		}
 	}
 	slices.SortFunc(found, func(a, b *top.Session) int { return cmp.Compare(a.ID, b.ID) })
-	page := partOf(found, r.FormValue("sessions"), pageLength, len(found))
-	rows := part[session]{Items: []session{}, Skipped: page.Skipped, PageLength: page.PageLength, Count: page.Count, Total: page.Total}
+	page := paginate(found, r.FormValue("sessions"), pageLength, len(found))
+	rows := pageOf[session]{Items: []session{}, Skipped: page.Skipped, PageLength: page.PageLength, Count: page.Count, Total: page.Total}
 	for _, s := range page.Items {
 		row := v.describe(s)
 		ephemerals, watches := p.opt.Sessions.Paths(s, candidatesPerRow)
-		row.Ephemerals = partOf(v.visible(ephemerals), "", pathsPerRow, s.Ephemerals)
-		row.Watches = partOf(v.visible(watches), "", pathsPerRow, s.Watches)
+		row.Ephemerals = paginate(v.visible(ephemerals), "", pathsPerRow, s.Ephemerals)
+		row.Watches = paginate(v.visible(watches), "", pathsPerRow, s.Watches)
 		rows.Items = append(rows.Items, row)
 	}
 	return map[string]any{"sessions": rows, "here": here, "admin": v.isAdmin}, nil
@@ -166,7 +166,7 @@ func (p *Page) readSession(v *visitor, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errRequest, err)
 	}
-	card := sessionCard{ThisServer: p.opt.Sessions.Number()}
+	card := sessionCard{ThisServer: p.opt.Sessions.ServerID()}
 	if v.isAdmin {
 		a, err := p.sendTop(r, top.Request{Op: top.OpOwner, Target: top.Target{Session: id}.String()})
 		if err != nil {
@@ -182,12 +182,12 @@ func (p *Page) readSession(v *visitor, r *http.Request) (any, error) {
 	case card.Owner != nil: // a local session of another server
 		s = top.Session{ID: id, Server: card.Owner.Server, TimeoutMs: card.Owner.TimeoutMs}
 	default:
-		return nil, top.Refused(fmt.Sprintf("there is no session %#x; it may have ended, or be local to another server", id), top.ErrNotFound)
+		return nil, top.NewRefusedError(fmt.Sprintf("there is no session %#x; it may have ended, or be local to another server", id), top.ErrNotFound)
 	}
 	card.session = v.describe(&s)
 	ephemerals, watches := p.opt.Sessions.Paths(&s, math.MaxInt)
 	ephemeralCount, watchCount := len(ephemerals), len(watches)
-	card.Ephemerals = partOf(v.visible(ephemerals), r.FormValue("ephemerals"), pageLength, ephemeralCount)
-	card.Watches = partOf(v.visible(watches), r.FormValue("watches"), pageLength, watchCount)
+	card.Ephemerals = paginate(v.visible(ephemerals), r.FormValue("ephemerals"), pageLength, ephemeralCount)
+	card.Watches = paginate(v.visible(watches), r.FormValue("watches"), pageLength, watchCount)
 	return card, nil
 }

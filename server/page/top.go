@@ -39,7 +39,7 @@ func (p *Page) askTop(w http.ResponseWriter, r *http.Request, q top.Request) *to
 		err = errNeedsToken // the server's own reason gives advice for commands, which does not help in a browser
 	}
 	if err != nil {
-		refuse(w, err)
+		respondError(w, err)
 	}
 	return a
 }
@@ -80,7 +80,7 @@ func (p *Page) sendTopWith(r *http.Request, q top.Request, token string) (*top.A
 	if err != nil {
 		return nil, err
 	}
-	return top.Ask(ctx, nc, q)
+	return top.Send(ctx, nc, q)
 }
 
 // connectForTop returns a connection that has the browser's identity. If the browser has sent a token, it returns the

@@ -222,7 +222,7 @@ func TestWhatATimeoutMeans(t *testing.T) {
 			require.Equal(t, http.StatusOK, p.ask(t, "GET", "/api/stat?path=/", "", "").Code)
 			deaf.Store(test.deaf)
 			w := httptest.NewRecorder()
-			p.insteadOf("export", test.do)(w, httptest.NewRequest(http.MethodPut, "/?path=/a&create&version=0&acl=world:anyone:r", strings.NewReader(`["world:anyone:r"]`)))
+			p.asUserWithCLIHint("export", test.do)(w, httptest.NewRequest(http.MethodPut, "/?path=/a&create&version=0&acl=world:anyone:r", strings.NewReader(`["world:anyone:r"]`)))
 			require.Contains(t, w.Body.String(), test.want, test.name)
 			deaf.Store(false)
 			p.Close()

@@ -12,10 +12,10 @@ import (
 // ErrOnlyClientPort means that the servers do not send their data through the client port, and that no other port can be reached.
 var ErrOnlyClientPort = follower.ErrOnlyClientPort
 
-// choose returns a Reader or a Follower. It needs the follower if no server lets this user copy through the client port, or if
-// a lasting copy would then depend on one server.
-func (r Request) choose(ctx context.Context, dir string, admitted func()) (*pull.Reader, *follower.Follower, error) {
-	cluster, encrypted, err := r.reach(ctx)
+// openReaderOrFollower returns a Reader or a Follower. It needs the follower if no server lets this user copy through the client
+// port, or if a lasting copy would then depend on one server.
+func (r Request) openReaderOrFollower(ctx context.Context, dir string, admitted func()) (*pull.Reader, *follower.Follower, error) {
+	cluster, encrypted, err := r.connectToCluster(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

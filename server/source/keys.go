@@ -61,12 +61,12 @@ func (r Request) tlsFlag() encryption.Flag {
 	return encryption.Flag{Path: r.TLS, Choice: encryption.ByHostOrAny}
 }
 
-// encrypt returns the cluster, reached with a server's certificate if its client ports need one. An
+// withTLSIfRequired returns the cluster, reached with a server's certificate if its client ports need one. An
 // error is that of a failed handshake, and the cluster is usable even then.
-func (r Request) encrypt(ctx context.Context) (remote.Cluster, error) {
+func (r Request) withTLSIfRequired(ctx context.Context) (remote.Cluster, error) {
 	cluster := r.Cluster
 	if r.keys.forClients != nil {
-		cluster = encryption.Through(r.keys.forClients, cluster)
+		cluster = encryption.WithDialer(r.keys.forClients, cluster)
 	}
 	if r.Encrypted {
 		return cluster, nil
@@ -76,7 +76,7 @@ func (r Request) encrypt(ctx context.Context) (remote.Cluster, error) {
 
 func (r Request) flagSettings() *config.Config {
 	c := config.Defaults()
-	r.tlsFlag().Use(c, nil)
+	r.tlsFlag().ApplyTo(c, nil)
 	return c
 }
 
@@ -90,7 +90,7 @@ func (r Request) preferTLS(ctx context.Context, cluster remote.Cluster) remote.C
 	if dial == nil || r.Encrypted || cluster.Asker().TLS {
 		return cluster
 	}
-	encrypted := encryption.Through(dial, cluster)
+	encrypted := encryption.WithDialer(dial, cluster)
 	for _, address := range cluster.Addresses() {
 		if _, err := encrypted.Asker().Self(ctx, address); err == nil {
 			return encrypted

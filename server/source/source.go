@@ -30,7 +30,7 @@ type Request struct {
 
 // Open returns a source for backups; see backup.Cluster.
 func (r Request) Open(ctx context.Context, dir string, admitted func()) (backup.Source, error) {
-	reader, follower, err := r.choose(ctx, dir, admitted)
+	reader, follower, err := r.openReaderOrFollower(ctx, dir, admitted)
 	switch {
 	case err != nil:
 		return nil, err
@@ -43,8 +43,8 @@ func (r Request) Open(ctx context.Context, dir string, admitted func()) (backup.
 
 // Replica is a state in this process that follows a cluster.
 type Replica interface {
-	// Locked calls a function with the state, which does not change during the call.
-	Locked(func(*replica.State))
+	// WithStateLocked calls a function with the state, which does not change during the call.
+	WithStateLocked(func(*replica.State))
 	// Done is closed if the Replica can follow no longer. Close then returns why.
 	Done() <-chan struct{}
 	Close() error
@@ -53,7 +53,7 @@ type Replica interface {
 // Replicate returns a Replica that has every write that was acknowledged before the call. It may keep files in a new directory
 // with the given name.
 func (r Request) Replicate(ctx context.Context, dir string) (Replica, error) {
-	reader, follower, err := r.choose(ctx, dir, nil)
+	reader, follower, err := r.openReaderOrFollower(ctx, dir, nil)
 	switch {
 	case err != nil:
 		return nil, err
@@ -63,10 +63,10 @@ func (r Request) Replicate(ctx context.Context, dir string) (Replica, error) {
 	return pull.Replicate(ctx, reader)
 }
 
-// reach waits briefly for a server with a leader, and says why there is none. It returns the cluster as the user's keys reach it,
-// and the same with TLS wherever that is possible.
-func (r Request) reach(ctx context.Context) (asNeeded, encrypted remote.Cluster, err error) {
-	asNeeded, handshakeErr := r.encrypt(ctx)
+// connectToCluster waits briefly for a server with a leader, and says why there is none. It returns the cluster as the user's keys
+// reach it, and the same with TLS wherever that is possible.
+func (r Request) connectToCluster(ctx context.Context) (asNeeded, encrypted remote.Cluster, err error) {
+	asNeeded, handshakeErr := r.withTLSIfRequired(ctx)
 	if err := awaitElection(ctx, asNeeded); err != nil {
 		return nil, nil, err
 	}

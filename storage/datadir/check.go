@@ -14,9 +14,9 @@ func CheckCreate(fsys vfs.FS, dir string) error {
 	if err := d.checkFormat(); err != nil {
 		return err
 	}
-	metas, err := d.slots()
+	metas, err := d.readMetaSlots()
 	if err != nil || len(metas) > 0 && !slices.ContainsFunc(metas, func(m Meta) bool { return m.Boots > 0 }) {
 		return err // Create removes the remains of an earlier attempt
 	}
-	return d.refuseContent()
+	return d.checkUnused()
 }

@@ -48,7 +48,7 @@ type Options struct {
 	// AnyServer also opens the directory of another server, to find out what is in it.
 	AnyServer bool
 
-	beginning *Beginning // the initial content; set only by Create
+	beginning *InitialContent // the initial content; set only by Create
 }
 
 // Dir is an open data directory.
@@ -64,9 +64,9 @@ type Dir struct {
 	noFileIdentity bool
 }
 
-// Beginning is the initial content of a new directory whose server takes over the data of another program, such as
+// InitialContent is the initial content of a new directory whose server takes over the data of another program, such as
 // ZooKeeper.
-type Beginning struct {
+type InitialContent struct {
 	Cluster [16]byte
 	Meta    Meta
 	// Fill writes the log and the snapshots into their empty directories. The data directory gets its identity only
@@ -76,7 +76,7 @@ type Beginning struct {
 
 // Create creates a data directory with the initial content b, and closes it. It can be repeated after a crash
 // interrupted it.
-func Create(fsys vfs.FS, dir string, o Options, b *Beginning) error {
+func Create(fsys vfs.FS, dir string, o Options, b *InitialContent) error {
 	o.beginning = b
 	d, err := Open(fsys, dir, o)
 	if err != nil {
@@ -95,7 +95,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	d := &Dir{fs: fsys, dir: dir, program: o.Program, noFileIdentity: vfs.Unlinked(lock, path.Join(dir, lockFile))}
+	d := &Dir{fs: fsys, dir: dir, program: o.Program, noFileIdentity: vfs.IsUnlinked(lock, path.Join(dir, lockFile))}
 	d.lock.Store(&lock)
 	err = d.checkFormat()
 	if err == nil && o.beginning == nil {
@@ -128,7 +128,7 @@ func (d *Dir) open(o Options) error {
 		return err
 	}
 	if d.Identity().Server != o.ServerID && !o.AnyServer {
-		return d.WrongServer(o.ServerID)
+		return d.WrongServerError(o.ServerID)
 	}
 	if err := d.checkRefused(); err != nil {
 		return err
@@ -141,7 +141,7 @@ func (d *Dir) open(o Options) error {
 		return err
 	}
 	if inSync {
-		// The meta file may have been read from the page cache only, so sync it (rule sync-what-you-read).
+		// The meta file may have been read from the page cache only, so fsync it (rule sync-what-you-read).
 		return d.meta.f.Sync()
 	}
 	return d.meta.write(d.meta.current)
@@ -155,7 +155,7 @@ func (d *Dir) readIdentity() error {
 	}
 	identity, err := decodeIdentity(b)
 	if err != nil {
-		return identityLost(file, err.Error())
+		return identityLostError(file, err.Error())
 	}
 	d.identity.Store(&identity)
 	return nil
@@ -165,40 +165,40 @@ func (d *Dir) readIdentity() error {
 func (d *Dir) readMeta(open func(name string) (vfs.File, error)) (inSync bool, err error) {
 	d.meta.f, err = open(d.path(metaFileName))
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, d.metaLost("the file is missing")
+		return false, d.metaLostError("the file is missing")
 	}
 	if err != nil {
 		return false, fmt.Errorf("data directory: %w", err)
 	}
 	found, inSync, err := d.meta.load()
 	if err == nil && !found {
-		return false, d.metaLost("both slots are damaged")
+		return false, d.metaLostError("both slots are damaged")
 	}
 	return inSync, err
 }
 
-// WrongServer returns the error for a server that must not use this directory.
-func (d *Dir) WrongServer(id zxid.ServerID) error {
+// WrongServerError returns the error for a server that must not use this directory.
+func (d *Dir) WrongServerError(id zxid.ServerID) error {
 	return fmt.Errorf("%w: %s belongs to server %d, but this is server %d; correct the server number or the directory. "+
 		"'zabkeeper backup verify %[2]s' shows its cluster and its last change",
 		ErrWrongServer, d.dir, d.Identity().Server, id)
 }
 
-func identityLost(file, reason string) error {
-	return fmt.Errorf("%w: %s: %s; %s", ErrIdentityLost, file, reason, StartAgain(path.Dir(file)))
+func identityLostError(file, reason string) error {
+	return fmt.Errorf("%w: %s: %s; %s", ErrIdentityLost, file, reason, ResetAdvice(path.Dir(file)))
 }
 
-// StartAgain returns advice for the end of an error message: what to do with a directory whose server cannot continue.
-func StartAgain(dir string) string { return remedy.ReplaceData(dir) }
+// ResetAdvice returns advice for the end of an error message: what to do with a directory whose server cannot continue.
+func ResetAdvice(dir string) string { return remedy.ReplaceData(dir) }
 
-func (d *Dir) metaLost(reason string) error {
-	return fmt.Errorf("%w: %s: %s; %s", ErrMetaLost, d.path(metaFileName), reason, StartAgain(d.dir))
+func (d *Dir) metaLostError(reason string) error {
+	return fmt.Errorf("%w: %s: %s; %s", ErrMetaLost, d.path(metaFileName), reason, ResetAdvice(d.dir))
 }
 
 // create sets up a new directory. It can be repeated after a crash interrupted it.
 func (d *Dir) create(o Options) (err error) {
 	if o.beginning == nil {
-		err = d.refuseContent()
+		err = d.checkUnused()
 	} else {
 		err = d.removeLeftovers()
 	}
@@ -220,9 +220,9 @@ func (d *Dir) create(o Options) (err error) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	for p := d.dir; parent(p) != p; p = parent(p) {
-		// An error that says that an ancestor cannot be synced at all is harmless, because the server has not created
+		// An error that says that an ancestor cannot be fsynced at all is harmless, because the server has not created
 		// anything in such a directory.
-		if err := d.fs.SyncDir(parent(p)); err != nil && !errno.CannotSync(err) {
+		if err := d.fs.SyncDir(parent(p)); err != nil && !errno.IsFsyncUnsupported(err) {
 			return fmt.Errorf("data directory: %w", err)
 		}
 	}
@@ -243,29 +243,29 @@ func (d *Dir) create(o Options) (err error) {
 	return nil
 }
 
-// refuseContent fails if a directory without an identity has been used before (rule votes-belong-to-directories): if it
+// checkUnused fails if a directory without an identity has been used before (rule votes-belong-to-directories): if it
 // has records, snapshots, or a meta file with any value other than zero.
-func (d *Dir) refuseContent() error {
+func (d *Dir) checkUnused() error {
 	for _, dir := range []string{d.LogDir(), d.SnapDir()} {
 		names, err := serverFiles(d.fs, dir)
 		if err != nil {
 			return fmt.Errorf("data directory: %w", err)
 		}
 		if len(names) > 0 {
-			return identityLost(d.path(IdentityFile), fmt.Sprintf("missing, but %s contains %s", dir, names[0]))
+			return identityLostError(d.path(IdentityFile), fmt.Sprintf("missing, but %s contains %s", dir, names[0]))
 		}
 	}
-	metas, err := d.slots()
+	metas, err := d.readMetaSlots()
 	for _, m := range metas {
 		if m != (Meta{}) {
-			return identityLost(d.path(IdentityFile), fmt.Sprintf("missing, but the server has started %d times", m.Boots))
+			return identityLostError(d.path(IdentityFile), fmt.Sprintf("missing, but the server has started %d times", m.Boots))
 		}
 	}
 	return err
 }
 
-// slots returns the content of the valid slots of the meta file, if that file exists.
-func (d *Dir) slots() (valid []Meta, err error) {
+// readMetaSlots returns the content of the valid slots of the meta file, if that file exists.
+func (d *Dir) readMetaSlots() (valid []Meta, err error) {
 	b, err := vfs.ReadFile(d.fs, d.path(metaFileName), 2*slotBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -284,12 +284,12 @@ func (d *Dir) slots() (valid []Meta, err error) {
 // removeLeftovers removes what an interrupted Create has left behind. It fails if a server has ever started with this
 // directory. So nothing is lost: the removed files contain only what the caller is about to write again.
 func (d *Dir) removeLeftovers() error {
-	metas, err := d.slots()
+	metas, err := d.readMetaSlots()
 	if err != nil {
 		return err
 	}
 	if len(metas) == 0 || slices.ContainsFunc(metas, func(m Meta) bool { return m.Boots > 0 }) {
-		return d.refuseContent()
+		return d.checkUnused()
 	}
 	return d.removeContent()
 }
@@ -345,9 +345,9 @@ func (d *Dir) Identity() Identity { return *d.identity.Load() }
 // Meta returns the current content of the meta file.
 func (d *Dir) Meta() Meta { return d.meta.current }
 
-// Fresh reports whether this server has never belonged to a cluster or promised an epoch, so that it may help to
+// IsFresh reports whether this server has never belonged to a cluster or promised an epoch, so that it may help to
 // bootstrap a cluster (rule found-together).
-func (d *Dir) Fresh() bool {
+func (d *Dir) IsFresh() bool {
 	return d.Identity().ClusterID == [16]byte{} && d.meta.current.Accepted == 0 && d.meta.current.Config == 0
 }
 
@@ -368,7 +368,7 @@ func (d *Dir) BindCluster(id [16]byte) error {
 }
 
 func (d *Dir) changeIdentity(next Identity) error {
-	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), next.encode()); vfs.Lacks(err) {
+	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), next.encode()); vfs.IsExhausted(err) {
 		return fmt.Errorf("write identity: %w", err)
 	} else if err != nil {
 		d.failed = fmt.Errorf("%w: write identity: %w", ErrFailed, err)
@@ -378,10 +378,10 @@ func (d *Dir) changeIdentity(next Identity) error {
 	return nil
 }
 
-// Promise durably promises the given leader to follow it in epoch e
+// SetAcceptedEpoch durably promises the given leader to follow it in epoch e
 // (rules two-copies-of-a-promise, one-promise-per-epoch). A promise may be repeated. It returns ErrPromised for an
 // earlier epoch, or for another leader of the same epoch.
-func (d *Dir) Promise(e zxid.Epoch, to zxid.ServerID) error {
+func (d *Dir) SetAcceptedEpoch(e zxid.Epoch, to zxid.ServerID) error {
 	m := d.meta.current
 	if e < m.Accepted || e == m.Accepted && to != m.PromisedTo {
 		return fmt.Errorf("%w: epoch %d to server %d, not %d to %d", ErrPromised, m.Accepted, m.PromisedTo, e, to)
@@ -393,9 +393,9 @@ func (d *Dir) Promise(e zxid.Epoch, to zxid.ServerID) error {
 	return d.writeMeta(m)
 }
 
-// MarkConfig durably notes that the configuration in record z is committed. It ignores a
+// MarkConfigCommitted durably notes that the configuration in record z is committed. It ignores a
 // configuration that is older than the noted one.
-func (d *Dir) MarkConfig(z zxid.Zxid) error {
+func (d *Dir) MarkConfigCommitted(z zxid.Zxid) error {
 	m := d.meta.current
 	if z <= m.Config {
 		return d.meta.failed
@@ -404,17 +404,17 @@ func (d *Dir) MarkConfig(z zxid.Zxid) error {
 	return d.writeMeta(m)
 }
 
-// Boot counts a start of the server and returns its number, beginning with 1. It also clears Clean,
+// IncrementBootCount counts a start of the server and returns its number, beginning with 1. It also clears Clean,
 // because the directory is now in use.
-func (d *Dir) Boot() (uint64, error) {
+func (d *Dir) IncrementBootCount() (uint64, error) {
 	m := d.meta.current
 	m.Boots++
 	m.Clean = false
 	return m.Boots, d.meta.write(m)
 }
 
-// SetClean notes whether the server shut down cleanly. Call it last, after closing the log.
-func (d *Dir) SetClean(clean bool) error {
+// SetCleanShutdown notes whether the server shut down cleanly. Call it last, after closing the log.
+func (d *Dir) SetCleanShutdown(clean bool) error {
 	m := d.meta.current
 	if m.Clean == clean {
 		return d.meta.failed

@@ -44,30 +44,30 @@ func TestStateSurvivesReopening(t *testing.T) {
 			dir = t.TempDir() + "/a/b"
 		}
 		d := mustOpen(t, fsys, dir)
-		if !d.Fresh() {
+		if !d.IsFresh() {
 			t.Errorf("a new directory is not fresh")
 		}
 		if _, err := Open(fsys, dir, options); !errors.Is(err, vfs.ErrLocked) {
 			t.Errorf("second Open: got %v, want ErrLocked", err)
 		}
-		_, err := d.Boot()
+		_, err := d.IncrementBootCount()
 		require.NoError(t, err)
-		require.NoError(t, d.Promise(4, 2))
-		require.NoError(t, d.Promise(4, 2))
-		require.NoError(t, d.MarkConfig(zxid.New(4, 1)))
-		require.NoError(t, d.MarkConfig(zxid.New(3, 1)))
+		require.NoError(t, d.SetAcceptedEpoch(4, 2))
+		require.NoError(t, d.SetAcceptedEpoch(4, 2))
+		require.NoError(t, d.MarkConfigCommitted(zxid.New(4, 1)))
+		require.NoError(t, d.MarkConfigCommitted(zxid.New(3, 1)))
 		require.NoError(t, d.BindCluster([16]byte{5}))
-		require.NoError(t, d.SetClean(true))
+		require.NoError(t, d.SetCleanShutdown(true))
 		require.NoError(t, d.Close())
 		d = mustOpen(t, fsys, dir)
 		want := Meta{Accepted: 4, PromisedTo: 2, Boots: 1, Config: zxid.New(4, 1), Clean: true}
 		if d.Meta() != want {
 			t.Errorf("Meta: got %+v, want %+v", d.Meta(), want)
 		}
-		if id := (Identity{Server: 3, Incarnation: options.Incarnation, ClusterID: [16]byte{5}}); d.Identity() != id || d.Fresh() {
-			t.Errorf("Identity: got %+v, fresh %v, want %+v", d.Identity(), d.Fresh(), id)
+		if id := (Identity{Server: 3, Incarnation: options.Incarnation, ClusterID: [16]byte{5}}); d.Identity() != id || d.IsFresh() {
+			t.Errorf("Identity: got %+v, fresh %v, want %+v", d.Identity(), d.IsFresh(), id)
 		}
-		if n, err := d.Boot(); n != 2 || err != nil || d.Meta().Clean {
+		if n, err := d.IncrementBootCount(); n != 2 || err != nil || d.Meta().Clean {
 			t.Errorf("Boot: got %d, %v, clean %v, want 2, not clean", n, err, d.Meta().Clean)
 		}
 		require.NoError(t, d.Close())
@@ -76,12 +76,12 @@ func TestStateSurvivesReopening(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	d := mustOpen(t, vfs.NewMemory(), dir)
-	require.NoError(t, d.Promise(4, 2))
+	require.NoError(t, d.SetAcceptedEpoch(4, 2))
 	require.NoError(t, d.BindCluster([16]byte{5}))
-	if err := d.Promise(4, 1); !errors.Is(err, ErrPromised) {
+	if err := d.SetAcceptedEpoch(4, 1); !errors.Is(err, ErrPromised) {
 		t.Errorf("same epoch, other leader: got %v", err)
 	}
-	if err := d.Promise(3, 2); !errors.Is(err, ErrPromised) {
+	if err := d.SetAcceptedEpoch(3, 2); !errors.Is(err, ErrPromised) {
 		t.Errorf("older epoch: got %v", err)
 	}
 	if err := d.BindCluster([16]byte{6}); !errors.Is(err, ErrBound) {
@@ -129,7 +129,7 @@ func TestMissingOrDamagedFiles(t *testing.T) {
 	for _, tt := range tests {
 		m := vfs.NewMemory()
 		d := mustOpen(t, m, dir)
-		require.NoError(t, d.Promise(4, 2))
+		require.NoError(t, d.SetAcceptedEpoch(4, 2))
 		_, err := m.Create(dir + "/log/log.0000000000000000")
 		require.NoError(t, err)
 		require.NoError(t, d.Close())
@@ -163,7 +163,7 @@ func TestCrashEverywhere(t *testing.T) {
 			for seed := range uint64(6) {
 				mem, n := vfs.NewMemory(), 0
 				fsys := vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
-					if !op.Changes() {
+					if !op.ModifiesDisk() {
 						return nil
 					}
 					n++
@@ -176,7 +176,7 @@ func TestCrashEverywhere(t *testing.T) {
 				d, err := Open(fsys, dir, options)
 				opened := err == nil
 				for e := zxid.Epoch(1); e < 4 && err == nil; e++ {
-					if err = d.Promise(e, 1); err == nil {
+					if err = d.SetAcceptedEpoch(e, 1); err == nil {
 						promised = e
 					}
 				}
@@ -187,7 +187,7 @@ func TestCrashEverywhere(t *testing.T) {
 				rng := rand.New(rand.NewPCG(seed, uint64(at)))
 				after := mem.Crash(rng)
 				if !opened {
-					if d = mustOpen(t, after, dir); !d.Fresh() {
+					if d = mustOpen(t, after, dir); !d.IsFresh() {
 						t.Errorf("fault at %d: not fresh", at)
 					}
 					continue
@@ -220,11 +220,11 @@ func TestFailureIsFinal(t *testing.T) {
 		return nil
 	}}, dir)
 	armed = true
-	if err := d.Promise(1, 1); !errors.Is(err, ErrFailed) || d.Meta().Accepted != 0 {
+	if err := d.SetAcceptedEpoch(1, 1); !errors.Is(err, ErrFailed) || d.Meta().Accepted != 0 {
 		t.Errorf("failed sync: got %v, accepted %d", err, d.Meta().Accepted)
 	}
 	armed = false
-	if err := d.Promise(2, 1); !errors.Is(err, ErrFailed) {
+	if err := d.SetAcceptedEpoch(2, 1); !errors.Is(err, ErrFailed) {
 		t.Errorf("after a failed sync: got %v, want ErrFailed", err)
 	}
 }

@@ -17,7 +17,7 @@
 // The identity is the last file written when a directory is created. So a directory without that file either has no
 // acknowledged data, or has lost the file, in which case Open refuses it (rules found-together,
 // votes-belong-to-directories). A promise to follow a leader's epoch is durable only after both slots of meta were
-// written and synced one after the other, so one damaged slot loses nothing.
+// written and fsynced one after the other, so one damaged slot loses nothing.
 //
 // Use a Dir from one goroutine only.
 package datadir

@@ -46,7 +46,7 @@ func (d *Dir) writeFormatFile(id Identity) error {
 	}
 	storedFormat := formatWithoutFile
 	_, _ = fmt.Sscanf(string(b), formatText, &storedFormat)
-	if err := vfs.WriteFile(d.fs, d.path(formatFile), []byte(text)); err != nil && (!vfs.LacksSpace(err) || storedFormat < format) {
+	if err := vfs.WriteFile(d.fs, d.path(formatFile), []byte(text)); err != nil && (!vfs.IsDiskFull(err) || storedFormat < format) {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil
@@ -58,7 +58,7 @@ func (d *Dir) UseFormat3() error {
 	if d.failed != nil || id.Format3 {
 		return d.failed
 	}
-	if err := d.Reclaim(); err != nil {
+	if err := d.VerifyOwnership(); err != nil {
 		return err
 	}
 	id.Format3 = true

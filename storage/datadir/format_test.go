@@ -19,7 +19,7 @@ func TestFormats(t *testing.T) {
 	} {
 		m := vfs.NewMemory()
 		d := mustOpen(t, m, dir)
-		_, err := d.Boot()
+		_, err := d.IncrementBootCount()
 		require.NoError(t, errors.Join(err, d.Close(), vfs.WriteFile(m, dir+"/format", []byte(c.text))))
 		before, err := vfs.ReadFile(m, dir+"/meta", 1<<20)
 		require.NoError(t, err)
@@ -54,11 +54,11 @@ func TestUpgradeOnAFullDisk(t *testing.T) {
 		if text != "" {
 			require.NoError(t, vfs.WriteFile(m, dir+"/format", []byte(text)))
 		}
-		m.SetCapacity(m.Used())
+		m.SetCapacity(m.UsedBytes())
 		o := options
 		o.Program = "0.2.0"
 		d, err := Open(m, dir, o)
-		if (err == nil) != starts || err != nil && !vfs.LacksSpace(err) {
+		if (err == nil) != starts || err != nil && !vfs.IsDiskFull(err) {
 			t.Errorf("%q: got %v, want that it starts: %v", text, err, starts)
 		}
 		if err == nil {

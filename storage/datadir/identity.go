@@ -32,8 +32,8 @@ type Identity struct {
 	Format3     bool     // the directory may have records or snapshots in data format 3
 }
 
-// Bound reports whether a data directory exists and belongs to a cluster. A server may be running in the directory.
-func Bound(fsys vfs.FS, dir string) (bool, error) {
+// IsBoundToCluster reports whether a data directory exists and belongs to a cluster. A server may be running in the directory.
+func IsBoundToCluster(fsys vfs.FS, dir string) (bool, error) {
 	b, err := vfs.ReadFile(fsys, path.Join(dir, IdentityFile), slotBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil

@@ -27,7 +27,7 @@ func Inspect(fsys vfs.FS, dir string) (*Dir, error) {
 	}
 	err := d.readIdentity()
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, identityLost(d.path(IdentityFile), "the file is missing")
+		return nil, identityLostError(d.path(IdentityFile), "the file is missing")
 	}
 	if err != nil {
 		return nil, err

@@ -19,19 +19,19 @@ var ErrRefused = errors.New("this data directory must not vote again")
 // apply to a later directory at the same path.
 func (d *Dir) refusalPrefix() string { return fmt.Sprintf("%x: ", d.Identity().Incarnation) }
 
-// Refuse makes Open fail from now on, and returns the error with which it will. Any goroutine may call it, once.
-func (d *Dir) Refuse(reason string) error {
+// MarkRefusedByCluster makes Open fail from now on, and returns the error with which it will. Any goroutine may call it, once.
+func (d *Dir) MarkRefusedByCluster(reason string) error {
 	reason = reason[:min(len(reason), slotBytes/2)]
-	return errors.Join(d.refusal(reason), vfs.WriteFile(d.fs, d.path(refusedFile), []byte(d.refusalPrefix()+reason+"\n")))
+	return errors.Join(d.refusalError(reason), vfs.WriteFile(d.fs, d.path(refusedFile), []byte(d.refusalPrefix()+reason+"\n")))
 }
 
-func (d *Dir) refusal(reason string) error {
+func (d *Dir) refusalError(reason string) error {
 	return fmt.Errorf("%w: %s.\nIf it was copied for a staging cluster, copy it again, and use a node table without any "+
-		"address of the original cluster.\nIf it belongs to the cluster itself, another server has newer data: %s", ErrRefused, reason, StartAgain(d.dir))
+		"address of the original cluster.\nIf it belongs to the cluster itself, another server has newer data: %s", ErrRefused, reason, ResetAdvice(d.dir))
 }
 
-// Refusal returns why the cluster has refused this directory as an older copy; "" if it has not, or if that cannot be read.
-func (d *Dir) Refusal() string {
+// RefusalReason returns why the cluster has refused this directory as an older copy; "" if it has not, or if that cannot be read.
+func (d *Dir) RefusalReason() string {
 	reason, _, _ := d.readRefusal() // Open reports the error
 	return reason
 }
@@ -39,7 +39,7 @@ func (d *Dir) Refusal() string {
 func (d *Dir) checkRefused() error {
 	reason, applies, err := d.readRefusal()
 	if applies {
-		return d.refusal(reason)
+		return d.refusalError(reason)
 	}
 	return err
 }

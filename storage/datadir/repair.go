@@ -41,14 +41,14 @@ func (d *Dir) Check() error {
 // check reads a part of a file from the disk. It returns an error unless the given function accepts the bytes.
 func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) error {
 	f, err := d.fs.Open(d.path(name))
-	if vfs.Lacks(err) {
+	if vfs.IsExhausted(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	defer f.Close() //nolint:errcheck // read only
-	vfs.Evict(f, off, slotBytes)
+	vfs.EvictFromPageCache(f, off, slotBytes)
 	b := make([]byte, size)
 	for range 2 { // the first read may race with a write
 		if _, err = f.ReadAt(b, off); (err == nil || errors.Is(err, io.EOF)) && valid(b) {
@@ -59,26 +59,26 @@ func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) e
 }
 
 func (d *Dir) lostLock() bool {
-	return !d.noFileIdentity && vfs.Unlinked(*d.lock.Load(), d.path(lockFile))
+	return !d.noFileIdentity && vfs.IsUnlinked(*d.lock.Load(), d.path(lockFile))
 }
 
-// Reclaim makes sure that the directory is still this server's, before a file is created in place of a deleted one. It
-// does nothing while the lock file is still in place. If that file was deleted or replaced, Reclaim takes the lock
+// VerifyOwnership makes sure that the directory is still this server's, before a file is created in place of a deleted one. It
+// does nothing while the lock file is still in place. If that file was deleted or replaced, VerifyOwnership takes the lock
 // again. It returns ErrEmptied instead if the identity is missing, damaged or another directory's, or if the directory
 // now has the files of another run of the server.
-func (d *Dir) Reclaim() error {
+func (d *Dir) VerifyOwnership() error {
 	if !d.lostLock() {
 		return nil
 	}
 	b, err := vfs.ReadFile(d.fs, d.path(IdentityFile), slotBytes)
-	if vfs.Lacks(err) {
+	if vfs.IsExhausted(err) {
 		return err
 	}
 	if found, err := decodeIdentity(b); err != nil || found.Incarnation != d.Identity().Incarnation {
 		return fmt.Errorf("%w: %s", ErrEmptied, d.dir)
 	}
-	metas, err := d.slots()
-	if vfs.Lacks(err) {
+	metas, err := d.readMetaSlots()
+	if vfs.IsExhausted(err) {
 		return err
 	}
 	if slices.ContainsFunc(metas, d.isOfAnotherRun) {
@@ -100,15 +100,15 @@ func (d *Dir) isOfAnotherRun(m Meta) bool {
 	return m.Accepted > own.Accepted || m.Boots > own.Boots || hasUnknownStop
 }
 
-// Mend rewrites the identity and meta files, and creates the snapshot directory if it is missing.
-func (d *Dir) Mend() error {
+// Repair rewrites the identity and meta files, and creates the snapshot directory if it is missing.
+func (d *Dir) Repair() error {
 	if d.failed != nil {
 		return d.failed
 	}
-	if err := d.Reclaim(); err != nil {
+	if err := d.VerifyOwnership(); err != nil {
 		return err
 	}
-	if err := d.fs.MkdirAll(d.SnapDir()); err != nil { // WriteFile below syncs the parent directory
+	if err := d.fs.MkdirAll(d.SnapDir()); err != nil { // WriteFile below fsyncs the parent directory
 		return err
 	}
 	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), d.Identity().encode()); err != nil {
@@ -126,10 +126,10 @@ func (d *Dir) Mend() error {
 // (rule write-only-to-named-files).
 func (d *Dir) writeMeta(m Meta) error {
 	name := d.path(metaFileName)
-	if d.meta.failed != nil || d.noFileIdentity || !vfs.Unlinked(d.meta.f, name) {
+	if d.meta.failed != nil || d.noFileIdentity || !vfs.IsUnlinked(d.meta.f, name) {
 		return d.meta.write(m)
 	}
-	if err := d.Reclaim(); err != nil {
+	if err := d.VerifyOwnership(); err != nil {
 		return err
 	}
 	slot := encodeSlot(d.meta.generation, d.meta.current)

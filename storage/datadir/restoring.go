@@ -20,18 +20,18 @@ func CheckRestoring(fsys vfs.FS, dir string) error {
 		return nil
 	}
 	// The operator creates the mark, so it can also be beside data that was never moved aside, or was put back.
-	metas, _ := (&Dir{fs: fsys, dir: dir}).slots() // the advice below also fits an unreadable file
+	metas, _ := (&Dir{fs: fsys, dir: dir}).readMetaSlots() // the advice below also fits an unreadable file
 	if slices.ContainsFunc(metas, func(m Meta) bool { return m.Boots > 0 }) {
 		return fmt.Errorf("%s is marked for a restore, but still has the data of a server. To continue with that data, "+
 			"delete the folder %s. Before you replace it, see %s",
 			dir, path.Join(dir, RestoringDir), remedy.Procedure)
 	}
 	return fmt.Errorf("a restore into %s has not finished, and without it the servers could found a cluster with an empty tree; "+
-		"wait for 'zabkeeper backup restore --data', or run it again. %s", dir, GiveRestoreUp(dir))
+		"wait for 'zabkeeper backup restore --data', or run it again. %s", dir, AbortRestoreAdvice(dir))
 }
 
-// GiveRestoreUp returns advice for an error message: when and how to start a server whose restore has not finished.
-func GiveRestoreUp(dir string) string {
+// AbortRestoreAdvice returns advice for an error message: when and how to start a server whose restore has not finished.
+func AbortRestoreAdvice(dir string) string {
 	return "Only if the other servers still serve clients, or you want an empty tree, delete the folder " +
 		path.Join(dir, RestoringDir) + " to give the restore up"
 }

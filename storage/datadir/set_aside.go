@@ -83,8 +83,8 @@ func renameAll(fsys vfs.FS, dir, prefix string) error {
 // ownName matches the files of packages wal and snapshot.
 var ownName = regexp.MustCompile(`^(log\.[0-9a-f]{16}|spare\.[0-9]+|(receive\.)?snapshot\.[0-9a-f]{16}(\.tmp)?)$`)
 
-// IsOwn reports whether a file in LogDir or SnapDir is one that a server writes.
-func IsOwn(name string) bool {
+// IsServerFile reports whether a file in LogDir or SnapDir is one that a server writes.
+func IsServerFile(name string) bool {
 	return strings.HasPrefix(name, asidePrefix) || ownName.MatchString(name)
 }
 

@@ -16,28 +16,28 @@ const stoppedFile = "stopped"
 
 const stoppedText = "directory %x\nstart %d\nlast record %016x\n"
 
-func (d *Dir) stoppedNote(last zxid.Zxid) string {
+func (d *Dir) cleanStopText(last zxid.Zxid) string {
 	return fmt.Sprintf(stoppedText, d.Identity().Incarnation, d.meta.current.Boots, uint64(last))
 }
 
-// Stop notes a clean shutdown, and the last record of the log. Call it last, after closing the log.
-func (d *Dir) Stop(last zxid.Zxid) error {
-	if err := d.Reclaim(); errors.Is(err, ErrEmptied) {
+// MarkCleanStop notes a clean shutdown, and the last record of the log. Call it last, after closing the log.
+func (d *Dir) MarkCleanStop(last zxid.Zxid) error {
+	if err := d.VerifyOwnership(); errors.Is(err, ErrEmptied) {
 		return nil // the directory stays as the operator has left it
 	} else if err != nil {
 		return err
 	}
-	err := vfs.WriteFile(d.fs, d.path(stoppedFile), []byte(d.stoppedNote(last)))
+	err := vfs.WriteFile(d.fs, d.path(stoppedFile), []byte(d.cleanStopText(last)))
 	// If the disk is too full for this file, the shutdown still counts as clean.
-	if err != nil && !vfs.Lacks(err) {
+	if err != nil && !vfs.IsExhausted(err) {
 		return err
 	}
-	return d.SetClean(true)
+	return d.SetCleanShutdown(true)
 }
 
-// Stopped returns the record with which the log ended when the server last shut down. The second result is false if
-// that shutdown was not clean, or did not note the record. Call it before Boot.
-func (d *Dir) Stopped() (last zxid.Zxid, known bool) {
+// LastCleanStop returns the record with which the log ended when the server last shut down. The second result is false if
+// that shutdown was not clean, or did not note the record. Call it before IncrementBootCount.
+func (d *Dir) LastCleanStop() (last zxid.Zxid, known bool) {
 	if !d.meta.current.Clean {
 		return 0, false
 	}
@@ -46,7 +46,7 @@ func (d *Dir) Stopped() (last zxid.Zxid, known bool) {
 	var incarnation []byte
 	var boots, z uint64
 	_, _ = fmt.Sscanf(string(b), stoppedText, &incarnation, &boots, &z) // the comparison below detects malformed content
-	if string(b) != d.stoppedNote(zxid.Zxid(z)) {
+	if string(b) != d.cleanStopText(zxid.Zxid(z)) {
 		return 0, false
 	}
 	return zxid.Zxid(z), true

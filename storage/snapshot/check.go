@@ -7,8 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// CheckEnds reads only the header and the trailer of a snapshot. That is quick, and finds a file that was deleted, emptied or cut short.
-func CheckEnds(fsys vfs.FS, dir, name string) error {
+// CheckHeaderAndTrailer reads only the header and the trailer of a snapshot. That is quick, and finds a file that was deleted,
+// emptied or cut short.
+func CheckHeaderAndTrailer(fsys vfs.FS, dir, name string) error {
 	r, err := Open(fsys, dir, name)
 	if err != nil {
 		return err
@@ -22,15 +23,15 @@ func CheckEnds(fsys vfs.FS, dir, name string) error {
 		return err
 	}
 	if t, ok := decodeTrailer(last); !ok || t.fileBytes != b.size {
-		return corrupt(b.name, at, "the trailer is invalid")
+		return corruptError(b.name, at, "the trailer is invalid")
 	}
 	return nil
 }
 
-// Skip reads about the given number of bytes and verifies their checksums, without decompressing them. It returns how
-// many bytes it has read, which is 0 at the end of a valid file. Skip is much faster than Read. After a call of Skip,
+// VerifyChecksums reads about the given number of bytes and verifies their checksums, without decompressing them. It returns how
+// many bytes it has read, which is 0 at the end of a valid file. Skip is much faster than Read. After a call of VerifyChecksums,
 // Read cannot be used.
-func (r *Reader) Skip(size int64) (read int64, err error) {
+func (r *Reader) VerifyChecksums(size int64) (read int64, err error) {
 	b := &r.blocks
 	from := b.off
 	for b.err == nil && b.off-from < size {

@@ -8,6 +8,6 @@
 // A block's checksum covers its number and its compressed bytes, so damage is detected before decoding.
 //
 // A file with its final name is durable and has been verified (rule keep-good-snapshots): Commit and Install write a
-// temporary file, sync it, read it back, rename it and sync the directory. If the rename or an earlier step fails, the
+// temporary file, fsync it, read it back, rename it and fsync the directory. If the rename or an earlier step fails, the
 // directory is unchanged, except that the temporary file may remain. RemoveTemporary removes it at the next start.
 package snapshot

@@ -63,7 +63,7 @@ func ParseName(name string) (zxid.Zxid, bool) {
 	return zxid.Zxid(z), ok
 }
 
-func corrupt(file string, off int64, format string, args ...any) error {
+func corruptError(file string, off int64, format string, args ...any) error {
 	return fmt.Errorf("%w: %s at byte %d: %s; an older snapshot or the leader's can replace it",
 		ErrCorrupt, file, off, fmt.Sprintf(format, args...))
 }
@@ -103,8 +103,8 @@ func headerSize(b []byte) int {
 	return 0
 }
 
-// validHeaderSum reports whether a header of headerSize bytes has the right checksum.
-func validHeaderSum(b []byte) bool {
+// validHeaderChecksum reports whether a header of headerSize bytes has the right checksum.
+func validHeaderChecksum(b []byte) bool {
 	sum := len(b) - 4
 	return crc32.Checksum(b[:sum], castagnoli) == binary.LittleEndian.Uint32(b[sum:])
 }
@@ -156,8 +156,8 @@ func decodeTrailer(b []byte) (trailer, bool) {
 	}, le.Uint32(b) == 0 && le.Uint32(b[28:]) == crc32.Checksum(b[:28], castagnoli)
 }
 
-// blockSum returns the checksum of a block's number and bytes.
-func blockSum(number uint32, b []byte) uint32 {
+// blockChecksum returns the checksum of a block's number and bytes.
+func blockChecksum(number uint32, b []byte) uint32 {
 	var n [4]byte
 	binary.LittleEndian.PutUint32(n[:], number)
 	return crc32.Update(crc32.Checksum(n[:], castagnoli), castagnoli, b)

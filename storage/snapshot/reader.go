@@ -51,7 +51,7 @@ func OpenFile(f File, z zxid.Zxid) (*Reader, error) { return read(f, Name(z), Na
 
 func read(f File, fileName, name string) (*Reader, error) {
 	r := &Reader{blocks: blockReader{f: f, name: fileName}}
-	if err := r.begin(name); err != nil {
+	if err := r.readHeader(name); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	// The decoder need not check its own checksums, because the blocks and the body have their own.
@@ -59,8 +59,8 @@ func read(f File, fileName, name string) (*Reader, error) {
 	return r, nil
 }
 
-// begin reads the header.
-func (r *Reader) begin(name string) error {
+// readHeader reads the header.
+func (r *Reader) readHeader(name string) error {
 	b := &r.blocks
 	var err error
 	if b.size, err = b.f.Size(); err != nil {
@@ -72,22 +72,22 @@ func (r *Reader) begin(name string) error {
 	}
 	n := headerSize(prefix)
 	if n == 0 {
-		return corrupt(b.name, 0, "not the header of a snapshot")
+		return corruptError(b.name, 0, "not the header of a snapshot")
 	}
 	b.off = 0
 	encoded, err := b.take(n)
 	if err != nil {
 		return err
 	}
-	if !validHeaderSum(encoded) {
-		return corrupt(b.name, 0, "the header has a wrong checksum")
+	if !validHeaderChecksum(encoded) {
+		return corruptError(b.name, 0, "the header has a wrong checksum")
 	}
 	if err := formats.Check(b.name, int(binary.LittleEndian.Uint32(encoded[8:])), version); err != nil {
 		return err
 	}
 	h, ok := decodeHeader(encoded)
 	if !ok {
-		return corrupt(b.name, 0, "the header has a wrong length")
+		return corruptError(b.name, 0, "the header has a wrong length")
 	}
 	if Name(h.Zxid) != name {
 		return fmt.Errorf("%w: %s contains the snapshot as of %v", ErrForeign, name, h.Zxid)
@@ -109,23 +109,23 @@ func (r *Reader) Read(p []byte) (int, error) {
 	r.bodySum = crc32.Update(r.bodySum, castagnoli, p[:n])
 	switch {
 	case errors.Is(err, io.EOF):
-		err = r.finish()
+		err = r.verifyTrailer()
 	case err != nil && r.blocks.err != nil:
 		err = r.blocks.err // more specific than the decoder's error
 	case err != nil:
-		err = corrupt(r.blocks.name, r.blocks.off, "%v", err)
+		err = corruptError(r.blocks.name, r.blocks.off, "%v", err)
 	}
 	r.err = err
 	return n, err
 }
 
-// finish compares what was read with the trailer.
-func (r *Reader) finish() error {
+// verifyTrailer compares what was read with the trailer.
+func (r *Reader) verifyTrailer() error {
 	b := &r.blocks
 	if b.err == nil {
 		// The decoder may stop before it reads what follows the stream.
 		if n, err := b.Read(make([]byte, 1)); n > 0 || err == nil {
-			return corrupt(b.name, b.off, "there is data after the compressed stream")
+			return corruptError(b.name, b.off, "there is data after the compressed stream")
 		}
 	}
 	if !errors.Is(b.err, io.EOF) {
@@ -133,7 +133,7 @@ func (r *Reader) finish() error {
 	}
 	t := b.trailer
 	if t.bodyBytes != r.bodyBytes || t.bodySum != r.bodySum {
-		return corrupt(b.name, b.off, "the body has %d bytes, checksum %08x, want %d, %08x",
+		return corruptError(b.name, b.off, "the body has %d bytes, checksum %08x, want %d, %08x",
 			r.bodyBytes, r.bodySum, t.bodyBytes, t.bodySum)
 	}
 	return io.EOF
@@ -183,7 +183,7 @@ type blockReader struct {
 // take reads the next n bytes, valid until the next call.
 func (b *blockReader) take(n int) ([]byte, error) {
 	if int64(n) > b.size-b.off {
-		return nil, corrupt(b.name, b.off, "the file ends at byte %d, want %d more", b.size, n)
+		return nil, corruptError(b.name, b.off, "the file ends at byte %d, want %d more", b.size, n)
 	}
 	if cap(b.buf) < n {
 		b.buf = make([]byte, n)
@@ -224,20 +224,20 @@ func (b *blockReader) next() ([]byte, error) {
 		}
 		t, ok := decodeTrailer(encoded)
 		if !ok || t.blocks != b.count || t.fileBytes != b.size || b.off != b.size {
-			return nil, corrupt(b.name, at, "the trailer is invalid")
+			return nil, corruptError(b.name, at, "the trailer is invalid")
 		}
 		b.trailer = t
 		return nil, io.EOF
 	}
 	if n > blockMax {
-		return nil, corrupt(b.name, at, "a block of %d bytes, at most %d", n, blockMax)
+		return nil, corruptError(b.name, at, "a block of %d bytes, at most %d", n, blockMax)
 	}
 	content, err := b.take(int(n))
 	if err != nil {
 		return nil, err
 	}
-	if got := blockSum(b.count, content); got != sum {
-		return nil, corrupt(b.name, at, "block %d has checksum %08x, want %08x", b.count, got, sum)
+	if got := blockChecksum(b.count, content); got != sum {
+		return nil, corruptError(b.name, at, "block %d has checksum %08x, want %08x", b.count, got, sum)
 	}
 	b.count++
 	return content, nil

@@ -63,7 +63,7 @@ func (r *Receiver) checkComplete() error {
 }
 
 // Install verifies the file and durably adds it to this server's snapshots (rule install-all-or-nothing). If the file
-// is incomplete, cannot be synced or fails the verification, Install removes it.
+// is incomplete, cannot be fsynced or fails the verification, Install removes it.
 func (r *Receiver) Install() (Info, error) {
 	if err := r.checkComplete(); err != nil {
 		return Info{}, errors.Join(err, r.Abort())

@@ -225,7 +225,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 		for seed := range uint64(4) {
 			mem, n := newFS(t), 0
 			fsys := vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
-				if op.Changes() {
+				if op.ModifiesDisk() {
 					n++
 				}
 				if n > at {
@@ -327,7 +327,7 @@ func (f *syncCountingFile) Sync() error {
 	return f.File.Sync()
 }
 
-// A large snapshot is synced in pieces, because the log's syncs must wait for data that the disk got earlier.
+// A large snapshot is fsynced in pieces, because the log's fsyncs must wait for data that the disk got earlier.
 func TestSnapshotsAreSyncedInPieces(t *testing.T) {
 	fsys := &syncCountingFS{FS: newFS(t)}
 	if info := mustSave(t, fsys, 5, 8*syncEvery); info.Bytes < 4*syncEvery {

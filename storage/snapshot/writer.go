@@ -17,7 +17,7 @@ import (
 const windowBytes = 256 << 10
 
 // Writer writes a snapshot. End it with Commit or Abort. A caller that works in small steps replaces Commit with three
-// calls: first Finish, then Check until it returns true, and then Install.
+// calls: first Finish, then VerifyNextChunk until it returns true, and then Install.
 type Writer struct {
 	fs        vfs.FS
 	dir       string
@@ -28,7 +28,7 @@ type Writer struct {
 	bodyBytes int64
 	bodySum   uint32
 	err       error   // the first error, which all later calls return
-	readBack  *Reader // reads the finished file back, for Check
+	readBack  *Reader // reads the finished file back, for VerifyNextChunk
 	checkBuf  []byte
 	reserved  bool // the file may be longer than its content
 }
@@ -55,8 +55,8 @@ func Create(fsys vfs.FS, dir string, h Header) (*Writer, error) {
 	return w, nil
 }
 
-// Reserve allocates space for the file. Finish gives back what was not needed. After a failure, the Writer remains usable.
-func (w *Writer) Reserve(size int64) error {
+// Preallocate allocates space for the file. Finish gives back what was not needed. After a failure, the Writer remains usable.
+func (w *Writer) Preallocate(size int64) error {
 	b := &w.blocks
 	w.reserved = true
 	err := b.f.Preallocate(size)
@@ -83,7 +83,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 func (w *Writer) Commit() (Info, error) {
 	err := w.Finish()
 	for done := false; err == nil && !done; {
-		done, err = w.Check()
+		done, err = w.VerifyNextChunk()
 	}
 	if err != nil {
 		return Info{}, err
@@ -91,7 +91,7 @@ func (w *Writer) Commit() (Info, error) {
 	return w.Install()
 }
 
-// Finish completes the file and syncs it.
+// Finish completes the file and fsyncs it.
 func (w *Writer) Finish() error {
 	if w.err == nil {
 		w.err = w.finish()
@@ -112,8 +112,8 @@ func (w *Writer) Finish() error {
 	return nil
 }
 
-// Check reads back the next piece of the file. It returns true once the whole file has been verified.
-func (w *Writer) Check() (done bool, err error) {
+// VerifyNextChunk reads back the next piece of the file. It returns true once the whole file has been verified.
+func (w *Writer) VerifyNextChunk() (done bool, err error) {
 	_, err = w.readBack.Read(w.checkBuf)
 	if err == nil {
 		return false, nil
@@ -166,7 +166,7 @@ func (w *Writer) Abort() error {
 	return err
 }
 
-// install gives a verified and synced temporary file its final name. If that replaces a file, nothing is lost, because
+// install gives a verified and fsynced temporary file its final name. If that replaces a file, nothing is lost, because
 // the old file has the same zxid, and so the same state.
 func install(fsys vfs.FS, dir, temp, name string, size int64) (Info, error) {
 	z, _ := ParseName(name)
@@ -184,13 +184,13 @@ func install(fsys vfs.FS, dir, temp, name string, size int64) (Info, error) {
 type blockWriter struct {
 	f      vfs.File
 	off    int64
-	synced int64 // synced up to this offset
+	synced int64 // fsynced up to this offset
 	count  uint32
 	buf    []byte // a block's header and content
 }
 
-// syncEvery is how much is written between two syncs. A sync of the log must wait for data that the
-// disk got earlier, so syncing a whole snapshot at its end would delay all writes.
+// syncEvery is how much is written between two fsyncs. An fsync of the log must wait for data that the
+// disk got earlier, so fsyncing a whole snapshot at its end would delay all writes.
 const syncEvery = 1 << 20
 
 func (b *blockWriter) Write(p []byte) (int, error) {
@@ -217,7 +217,7 @@ func (b *blockWriter) flush() error {
 	}
 	content := b.buf[blockHeader:]
 	binary.LittleEndian.PutUint32(b.buf, uint32(len(content)))
-	binary.LittleEndian.PutUint32(b.buf[4:], blockSum(b.count, content))
+	binary.LittleEndian.PutUint32(b.buf[4:], blockChecksum(b.count, content))
 	err := b.put(b.buf)
 	b.buf = b.buf[:0]
 	b.count++

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file syncs files asynchronously. Linux runs the sync in a kernel thread (io_submit with IOCB_CMD_FDSYNC, 4.18
+// This file fsyncs files asynchronously. Linux runs the fsync in a kernel thread (io_submit with IOCB_CMD_FDSYNC, 4.18
 // and later) and signals its completion on an eventfd. The goroutine waits for the eventfd in Go's poller, as it would
 // for a socket (design note "Sockets and the log bypass the Go scheduler"). See also writeRing.
 
@@ -36,9 +36,9 @@ type ioEvent struct {
 	_      int64
 }
 
-// syncRing is a context for Linux's asynchronous I/O that carries out one sync at a time. The kernel uses its memory
-// during a sync, so it must be on the heap.
-type syncRing struct {
+// aioContext is a context for Linux's asynchronous I/O that carries out one fsync at a time. The kernel uses its memory
+// during an fsync, so it must be on the heap.
+type aioContext struct {
 	id      uintptr
 	event   *os.File
 	eventfd uint32
@@ -47,7 +47,7 @@ type syncRing struct {
 	batch   [1]*iocb
 	outcome ioEvent
 	counter [8]byte
-	isDone  func(fd uintptr) bool // syncRing.read, bound once so that a sync does not allocate
+	isDone  func(fd uintptr) bool // aioContext.read, bound once so that an fsync does not allocate
 }
 
 // ringPool holds the unused rings of one kind. It never shrinks, so there are as many rings as were ever in use at the same
@@ -59,7 +59,7 @@ type ringPool[R any] struct {
 	unsupported bool // this system does not support this kind of ring
 }
 
-var syncRings = ringPool[syncRing]{create: newSyncRing}
+var aioContexts = ringPool[aioContext]{create: newAIOContext}
 
 // acquire returns a free ring, or nil if the system does not support them.
 func (r *ringPool[R]) acquire() *R {
@@ -75,7 +75,7 @@ func (r *ringPool[R]) acquire() *R {
 	}
 	ring, err := r.create()
 	// Unless the machine has only run out of a resource, a failure means that rings are not permitted or not supported.
-	r.unsupported = err != nil && !Lacks(err)
+	r.unsupported = err != nil && !IsExhausted(err)
 	return ring
 }
 
@@ -85,12 +85,12 @@ func (r *ringPool[R]) release(ring *R) {
 	r.free = append(r.free, ring)
 }
 
-func newSyncRing() (*syncRing, error) {
+func newAIOContext() (*aioContext, error) {
 	fd, err := unix.Eventfd(0, unix.EFD_NONBLOCK|unix.EFD_CLOEXEC)
 	if err != nil {
 		return nil, err
 	}
-	r := &syncRing{event: os.NewFile(uintptr(fd), "eventfd"), eventfd: uint32(fd)}
+	r := &aioContext{event: os.NewFile(uintptr(fd), "eventfd"), eventfd: uint32(fd)}
 	r.isDone = r.read
 	if r.raw, err = r.event.SyscallConn(); err != nil {
 		return nil, errors.Join(err, r.event.Close())
@@ -103,21 +103,21 @@ func newSyncRing() (*syncRing, error) {
 
 // read reads the eventfd. It returns false while the eventfd is zero, and Go's poller then calls it again when that
 // changes.
-func (r *syncRing) read(fd uintptr) bool {
+func (r *aioContext) read(fd uintptr) bool {
 	_, _, e := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&r.counter[0])), uintptr(len(r.counter)))
 	return e != unix.EAGAIN
 }
 
-// errNoOutcome means that the kernel reported the end of a sync without its result.
+// errNoOutcome means that the kernel reported the end of an fsync without its result.
 var errNoOutcome = errors.New("the kernel returned no result for a sync")
 
-// errNotSubmitted means that the sync was not started, because this system or file system does not support asynchronous
-// syncs.
+// errNotSubmitted means that the fsync was not started, because this system or file system does not support asynchronous
+// fsyncs.
 var errNotSubmitted = errors.New("asynchronous syncs are not supported")
 
-// sync makes fd's content durable. After any error except errNotSubmitted it is unknown what is
+// fsync makes fd's content durable. After any error except errNotSubmitted it is unknown what is
 // durable, and the ring must not be reused.
-func (r *syncRing) sync(fd uintptr) error {
+func (r *aioContext) fsync(fd uintptr) error {
 	r.request = iocb{opcode: iocbCmdFdsync, fd: uint32(fd), options: iocbFlagResfd, eventfd: r.eventfd}
 	r.batch[0] = &r.request
 	switch _, _, e := unix.RawSyscall(unix.SYS_IO_SUBMIT, r.id, uintptr(len(r.batch)),
@@ -136,8 +136,8 @@ func (r *syncRing) sync(fd uintptr) error {
 	return r.check(int(n), e)
 }
 
-// check returns the result of a sync. n is the number of results that the kernel returned.
-func (r *syncRing) check(n int, e unix.Errno) error {
+// check returns the result of an fsync. n is the number of results that the kernel returned.
+func (r *aioContext) check(n int, e unix.Errno) error {
 	switch {
 	case e != 0:
 		return e

@@ -12,19 +12,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func ringFor(t *testing.T) *syncRing {
+func ringFor(t *testing.T) *aioContext {
 	t.Helper()
-	r := syncRings.acquire()
+	r := aioContexts.acquire()
 	if r == nil {
 		t.Skip("this system does not support asynchronous syncs (io_setup)")
 	}
 	return r
 }
 
-// TestAsynchronousSync: the result of one sync must not be taken for that of the next.
+// TestAsynchronousSync: the result of one fsync must not be taken for that of the next.
 func TestAsynchronousSync(t *testing.T) {
 	r := ringFor(t)
-	defer syncRings.release(r)
+	defer aioContexts.release(r)
 	f, err := os.Create(filepath.Join(t.TempDir(), "file"))
 	require.NoError(t, err)
 	in, out, err := os.Pipe()
@@ -33,21 +33,21 @@ func TestAsynchronousSync(t *testing.T) {
 	for range 3 {
 		_, err = f.WriteString("more")
 		require.NoError(t, err)
-		require.NoError(t, r.sync(f.Fd()))
-		if err := r.sync(in.Fd()); !errors.Is(err, errNotSubmitted) {
+		require.NoError(t, r.fsync(f.Fd()))
+		if err := r.fsync(in.Fd()); !errors.Is(err, errNotSubmitted) {
 			t.Fatalf("sync of a pipe: got %v, want errNotSubmitted", err)
 		}
 	}
 	fd := f.Fd()
 	require.NoError(t, f.Close())
-	if err := r.sync(fd); !errors.Is(err, unix.EBADF) {
+	if err := r.fsync(fd); !errors.Is(err, unix.EBADF) {
 		t.Fatalf("sync of a closed file: got %v, want EBADF", err)
 	}
 }
 
-// TestRingsAreReused: there are never more rings than concurrent syncs.
+// TestRingsAreReused: there are never more rings than concurrent fsyncs.
 func TestRingsAreReused(t *testing.T) {
-	syncRings.release(ringFor(t))
+	aioContexts.release(ringFor(t))
 	const writers, rounds = 4, 50
 	var all sync.WaitGroup
 	for range writers {
@@ -62,17 +62,17 @@ func TestRingsAreReused(t *testing.T) {
 		})
 	}
 	all.Wait()
-	syncRings.mu.Lock()
-	defer syncRings.mu.Unlock()
-	if n := len(syncRings.free); n == 0 || n > writers {
+	aioContexts.mu.Lock()
+	defer aioContexts.mu.Unlock()
+	if n := len(aioContexts.free); n == 0 || n > writers {
 		t.Fatalf("got %d rings for %d writers", n, writers)
 	}
 }
 
-// TestFailedSyncIsReported: a failed sync must not be retried, because that would succeed
+// TestFailedSyncIsReported: a failed fsync must not be retried, because that would succeed
 // although the data is lost.
 func TestFailedSyncIsReported(t *testing.T) {
-	r := syncRing{outcome: ioEvent{result: -int64(unix.EIO)}}
+	r := aioContext{outcome: ioEvent{result: -int64(unix.EIO)}}
 	if err := r.check(1, 0); !errors.Is(err, unix.EIO) {
 		t.Errorf("got %v, want EIO", err)
 	}
@@ -83,7 +83,7 @@ func TestFailedSyncIsReported(t *testing.T) {
 	f, err := OS{}.Create(filepath.Join(t.TempDir(), "file"))
 	require.NoError(t, err)
 	require.NoError(t, broken.event.Close()) // last, so that its number stays free
-	syncRings.release(broken)
+	aioContexts.release(broken)
 	if err := f.Sync(); err == nil {
 		t.Error("a failed sync was repeated with fdatasync")
 	}

@@ -2,5 +2,5 @@
 
 package vfs
 
-// Evict does nothing on this system, so reads may come from its cache.
-func Evict(File, int64, int64) {}
+// EvictFromPageCache does nothing on this system, so reads may come from its cache.
+func EvictFromPageCache(File, int64, int64) {}

@@ -12,20 +12,20 @@ import (
 // changed, and a later attempt may succeed. Only Windows refuses operations for that reason.
 var ErrInUse = errors.New("another program has the file open")
 
-// Lacks reports whether an operation failed only because the machine has run out of file descriptors, memory or disk
+// IsExhausted reports whether an operation failed only because the machine has run out of file descriptors, memory or disk
 // space. Then nothing was lost, and the caller may repeat the operation. Lacks always returns false for a failed Sync
 // (rule failed-sync-is-final).
-func Lacks(err error) bool {
+func IsExhausted(err error) bool {
 	var pathErr *fs.PathError
 	if errors.As(err, &pathErr) && pathErr.Op == opSync {
 		return false
 	}
-	return LacksSpace(err) || errno.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
+	return IsDiskFull(err) || errno.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
 		errno.Is(err, syscall.ENOMEM)
 }
 
-// LacksSpace reports whether the disk is full, or the user's quota is used up.
-func LacksSpace(err error) bool { return errno.LacksSpace(err) }
+// IsDiskFull reports whether the disk is full, or the user's quota is used up.
+func IsDiskFull(err error) bool { return errno.IsDiskFull(err) }
 
-// opSync is the Op of a PathError from a failed sync, as in package os.
+// opSync is the Op of a PathError from a failed fsync, as in package os.
 const opSync = "sync"

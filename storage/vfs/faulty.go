@@ -30,8 +30,8 @@ const (
 	OpPreallocate
 )
 
-// Changes reports whether the operation changes the content of the disk.
-func (op Op) Changes() bool {
+// ModifiesDisk reports whether the operation changes the content of the disk.
+func (op Op) ModifiesDisk() bool {
 	switch op {
 	case OpOpen, OpList, OpStat, OpLock, OpRead:
 		return false
@@ -39,8 +39,8 @@ func (op Op) Changes() bool {
 	return true
 }
 
-// Opens reports whether the operation needs a new file descriptor.
-func (op Op) Opens() bool {
+// OpensFile reports whether the operation needs a new file descriptor.
+func (op Op) OpensFile() bool {
 	switch op {
 	case OpCreate, OpOpen, OpList, OpSyncDir, OpLock:
 		return true
@@ -160,7 +160,7 @@ func (f *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 func (f *faultyFile) Sync() error {
 	if err := f.hook(OpSync, f.name); err != nil {
 		if m, ok := f.File.(*memFile); ok && !errors.Is(err, ErrPowerCut) {
-			m.loseDirty()
+			m.dropDirtyPages()
 		}
 		return err
 	}

@@ -17,8 +17,8 @@ type inode struct {
 	dir     bool
 	cached  []byte
 	disk    []byte
-	dirty   map[int64][][]byte // all contents of a sector since the last sync, newest last
-	resized bool               // the size changed since the last sync
+	dirty   map[int64][][]byte // all contents of a sector since the last fsync, newest last
+	resized bool               // the size changed since the last fsync
 }
 
 // resize sets the length. Added bytes are zero.
@@ -31,7 +31,7 @@ func (n *inode) resize(size int64) {
 	if size < oldSize {
 		clear(n.cached[size:]) // a later extension must not reveal the old bytes
 		n.cached = n.cached[:size]
-		n.touch(size, oldSize)
+		n.markDirty(size, oldSize)
 		return
 	}
 	if size <= int64(cap(n.cached)) {
@@ -43,8 +43,8 @@ func (n *inode) resize(size int64) {
 	n.cached = grown
 }
 
-// touch notes that the bytes in [from, to) changed.
-func (n *inode) touch(from, to int64) {
+// markDirty notes that the bytes in [from, to) changed.
+func (n *inode) markDirty(from, to int64) {
 	for s := from / sector; s*sector < to; s++ {
 		versions := append(n.dirty[s], n.sectorOf(n.cached, s))
 		n.dirty[s] = versions[max(0, len(versions)-versionsMax):]
@@ -126,7 +126,7 @@ func (f *memFile) WriteAt(p []byte, off int64) (int, error) {
 		return 0, err
 	}
 	copy(f.n.cached[off:], p)
-	f.n.touch(off, end)
+	f.n.markDirty(off, end)
 	return len(p), nil
 }
 
@@ -135,7 +135,7 @@ func (f *memFile) grow(op string, size int64) error {
 	if more <= 0 {
 		return nil
 	}
-	if f.m.used()+more > f.m.capacity {
+	if f.m.usedBytes()+more > f.m.capacity {
 		return f.fail(op, syscall.ENOSPC)
 	}
 	f.n.resize(size)
@@ -158,9 +158,9 @@ func (f *memFile) Sync() error {
 	return nil
 }
 
-// loseDirty simulates a failed fsync: the pages count as clean although the disk never got them,
+// dropDirtyPages simulates a failed fsync: the pages count as clean although the disk never got them,
 // and no later Sync will write them (rule failed-sync-is-final).
-func (f *memFile) loseDirty() {
+func (f *memFile) dropDirtyPages() {
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
 	clear(f.n.dirty)

@@ -280,21 +280,21 @@ func (m *Memory) Lock(name string) (io.Closer, error) {
 	return memLock{m, name}, nil
 }
 
-// Opened returns how many files are open.
-func (m *Memory) Opened() int {
+// OpenFileCount returns how many files are open.
+func (m *Memory) OpenFileCount() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.opened
 }
 
-// Used returns the total size of all files, including those that were removed and are still open.
-func (m *Memory) Used() int64 {
+// UsedBytes returns the total size of all files, including those that were removed and are still open.
+func (m *Memory) UsedBytes() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.used()
+	return m.usedBytes()
 }
 
-func (m *Memory) used() int64 {
+func (m *Memory) usedBytes() int64 {
 	var sum int64
 	for _, n := range m.names {
 		if m.held[n] == 0 {

@@ -29,7 +29,7 @@ func (f osFile) Close() error {
 }
 
 func (f osFile) Sync() error {
-	if err := datasync(f.File); err != nil {
+	if err := fdatasync(f.File); err != nil {
 		return &fs.PathError{Op: opSync, Path: f.Name(), Err: err}
 	}
 	return nil

@@ -8,12 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func datasync(f *os.File) error {
-	if ring := syncRings.acquire(); ring != nil {
-		err := ring.sync(f.Fd())
+func fdatasync(f *os.File) error {
+	if ring := aioContexts.acquire(); ring != nil {
+		err := ring.fsync(f.Fd())
 		runtime.KeepAlive(f)
 		if err == nil || errors.Is(err, errNotSubmitted) {
-			syncRings.release(ring)
+			aioContexts.release(ring)
 		}
 		if !errors.Is(err, errNotSubmitted) {
 			return err

@@ -35,7 +35,7 @@ func markInUse(err error) error {
 	return err
 }
 
-// openDir opens a directory with write access, which Windows requires for a sync.
+// openDir opens a directory with write access, which Windows requires for an fsync.
 func openDir(dir string) (*os.File, error) {
 	name, err := windows.UTF16PtrFromString(dir)
 	var h windows.Handle

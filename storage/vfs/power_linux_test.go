@@ -13,10 +13,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/faults/disks"
 )
 
-// The simulator has its own disk, so only these tests show that each way to sync reaches a real one. A server uses the first way that
+// The simulator has its own disk, so only these tests show that each way to fsync reaches a real one. A server uses the first way that
 // its kernel allows.
 
-// syncedContent is long enough for a sync to overtake its write, if nothing orders the two.
+// syncedContent is long enough for an fsync to overtake its write, if nothing orders the two.
 var syncedContent = bytes.Repeat([]byte("acknowledged"), 100_000)
 
 var waysToSync = map[string]func(t *testing.T, f File) error{
@@ -29,11 +29,11 @@ var waysToSync = map[string]func(t *testing.T, f File) error{
 		return err
 	},
 	"io_submit": func(t *testing.T, f File) error {
-		syncRings.release(ringFor(t))
+		aioContexts.release(ringFor(t))
 		return writeThenSync(t, f)
 	},
 	"fdatasync": func(t *testing.T, f File) error {
-		turnOff(t, &syncRings)
+		turnOff(t, &aioContexts)
 		return writeThenSync(t, f)
 	},
 }
@@ -51,7 +51,7 @@ func writeThenSync(t *testing.T, f File) error {
 	return f.Sync()
 }
 
-// TestSyncsReachTheKernel needs no root: the kernel refuses to sync these files, and only a real sync can report that.
+// TestSyncsReachTheKernel needs no root: the kernel refuses to fsync these files, and only a real fsync can report that.
 func TestSyncsReachTheKernel(t *testing.T) {
 	for name, writeAndSync := range waysToSync {
 		t.Run(name, func(t *testing.T) {
@@ -112,7 +112,7 @@ func TestPowerCutKeepsSyncedNames(t *testing.T) {
 	}))
 }
 
-// TestPowerCutLosesUnsyncedContent shows that the other tests can fail. It tries again if a sync of the whole machine has intervened.
+// TestPowerCutLosesUnsyncedContent shows that the other tests can fail. It tries again if an fsync of the whole machine has intervened.
 func TestPowerCutLosesUnsyncedContent(t *testing.T) {
 	write := func(file string) {
 		require.NoError(t, os.WriteFile(file, syncedContent, 0o600))

@@ -11,69 +11,69 @@ import (
 	"time"
 )
 
-// Unlinked reports whether the given name no longer leads to the given open file or lock, because the file was deleted,
+// IsUnlinked reports whether the given name no longer leads to the given open file or lock, because the file was deleted,
 // moved or replaced. Writes to such a file succeed, but are lost when the process ends. Unlinked returns false if it
 // cannot tell. A File that wraps another File must have a method Unwrap that returns the inner one.
-func Unlinked(open io.Closer, name string) bool {
+func IsUnlinked(open io.Closer, name string) bool {
 	switch f := open.(type) {
 	case osFile:
 		return f.names.unlinked(f.File, name)
 	case *faultyFile:
-		return Unlinked(f.File, name)
+		return IsUnlinked(f.File, name)
 	case interface{ Unwrap() File }:
-		return Unlinked(f.Unwrap(), name)
+		return IsUnlinked(f.Unwrap(), name)
 	case *memFile:
 		f.m.mu.Lock()
 		defer f.m.mu.Unlock()
 		return f.m.names[path.Clean(name)] != f.n
 	case fileLock:
-		return Unlinked(f.file, name)
+		return IsUnlinked(f.file, name)
 	case *os.File:
-		same, err := leadsTo(name, f)
+		same, err := nameRefersTo(name, f)
 		return err == nil && !same
 	}
 	return false
 }
 
-// Locate reports whether the given name still leads to the open file. Unlike Unlinked, it never uses a cached lookup.
+// CheckName reports whether the given name still leads to the open file. Unlike IsUnlinked, it never uses a cached lookup.
 // If the name does not lead there, the second result reports whether the file still exists, because it was moved or
 // hidden by a mount rather than deleted.
-func Locate(open File, name string) (named, elsewhere bool) {
+func CheckName(open File, name string) (named, elsewhere bool) {
 	switch f := open.(type) {
 	case osFile:
-		if same, err := leadsTo(name, f.File); same || err != nil {
+		if same, err := nameRefersTo(name, f.File); same || err != nil {
 			return true, false
 		}
 		f.names.forget()
 		return false, !isDeleted(f.File)
 	case *faultyFile:
-		return Locate(f.File, name)
+		return CheckName(f.File, name)
 	case interface{ Unwrap() File }:
-		return Locate(f.Unwrap(), name)
+		return CheckName(f.Unwrap(), name)
 	}
-	return !Unlinked(open, name), false
+	return !IsUnlinked(open, name), false
 }
 
-// SizeIfDue returns the size of an open file, for a caller that asks before every write. For a file of the operating
+// SizeIfCheckDue returns the size of an open file, for a caller that asks before every write. For a file of the operating
 // system it checks only once a second, for the reason given at nameCheck. The second result is false if it has not
 // checked, or if the size is unknown.
-func SizeIfDue(open File) (size int64, due bool) {
+func SizeIfCheckDue(open File) (size int64, due bool) {
 	switch f := open.(type) {
 	case osFile:
-		if !f.names.sizeIsDue() {
+		if !f.names.sizeCheckIsDue() {
 			return 0, false
 		}
 	case *faultyFile:
-		return SizeIfDue(f.File)
+		return SizeIfCheckDue(f.File)
 	case interface{ Unwrap() File }:
-		return SizeIfDue(f.Unwrap())
+		return SizeIfCheckDue(f.Unwrap())
 	}
 	size, err := open.Size()
 	return size, err == nil
 }
 
-// leadsTo looks a name up, and reports whether it leads to f.
-func leadsTo(name string, f *os.File) (bool, error) {
+// nameRefersTo looks a name up, and reports whether it leads to f.
+func nameRefersTo(name string, f *os.File) (bool, error) {
 	named, err := os.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -98,7 +98,7 @@ type nameCheck struct {
 	name       string
 	checkedAt  time.Time
 	kernelPath []byte
-	sizedAt    time.Time // when SizeIfDue last checked the size
+	sizedAt    time.Time // when SizeIfCheckDue last checked the size
 
 	link openPath
 }
@@ -119,7 +119,7 @@ func (c *nameCheck) unlinked(f *os.File, name string) bool {
 		return false
 	}
 	c.name = ""
-	same, err := leadsTo(name, f)
+	same, err := nameRefersTo(name, f)
 	if err != nil {
 		return false
 	}
@@ -138,7 +138,7 @@ func (c *nameCheck) forget() {
 	c.name = ""
 }
 
-func (c *nameCheck) sizeIsDue() bool {
+func (c *nameCheck) sizeCheckIsDue() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.sizedAt) < nameCheckTTL {

@@ -17,14 +17,14 @@ func TestUnlinkedNoticesAChangedSymbolicLink(t *testing.T) {
 	require.NoError(t, err)
 	defer plain.Close()
 	f := osFile{File: plain, names: new(nameCheck)}
-	if Unlinked(f, name) {
+	if IsUnlinked(f, name) {
 		t.Fatal("a new file counts as unlinked")
 	}
 
 	require.NoError(t, errors.Join(os.Remove(dir+"/data"), os.Symlink("b", dir+"/data")))
 	f.names.checkedAt = f.names.checkedAt.Add(-nameCheckTTL)
 	for i := range 2 {
-		if !Unlinked(f, name) {
+		if !IsUnlinked(f, name) {
 			t.Errorf("check %d has missed that the name leads elsewhere", i+1)
 		}
 	}
@@ -36,14 +36,14 @@ func TestSizeIfDueNoticesAnEmptiedFile(t *testing.T) {
 	require.NoError(t, err)
 	defer f.Close()
 	require.NoError(t, f.Preallocate(100))
-	if size, due := SizeIfDue(f); size != 100 || !due {
+	if size, due := SizeIfCheckDue(f); size != 100 || !due {
 		t.Errorf("at first: got %d, %t; want 100, true", size, due)
 	}
 
 	require.NoError(t, os.Truncate(name, 0))
 	names := f.(osFile).names
 	names.sizedAt = names.sizedAt.Add(-nameCheckTTL)
-	if size, due := SizeIfDue(f); size != 0 || !due {
+	if size, due := SizeIfCheckDue(f); size != 0 || !due {
 		t.Errorf("a second later: got %d, %t; want 0, true", size, due)
 	}
 }

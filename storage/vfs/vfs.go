@@ -34,8 +34,8 @@ type File interface {
 	Size() (int64, error)
 }
 
-// SyncWriter is implemented by files that can write and sync in one step, which is faster. If WriteSync returns false,
-// that was not possible, and the caller must use WriteAt and Sync. Treat any error as a failed sync.
+// SyncWriter is implemented by files that can write and fsync in one step, which is faster. If WriteSync returns false,
+// that was not possible, and the caller must use WriteAt and Sync. Treat any error as a failed fsync.
 type SyncWriter interface {
 	WriteSync(b []byte, at int64) (done bool, err error)
 }
@@ -65,7 +65,7 @@ type FS interface {
 	Stat(name string) (int64, error)
 	// SyncDir makes the names in dir durable.
 	SyncDir(dir string) error
-	// OpenDir opens a directory, to sync it later without another file descriptor.
+	// OpenDir opens a directory, to fsync it later without another file descriptor.
 	OpenDir(dir string) (Dir, error)
 	// Lock acquires an exclusive lock, which ends with Close or with the process.
 	Lock(name string) (io.Closer, error)

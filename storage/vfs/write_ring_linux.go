@@ -57,7 +57,7 @@ type ringResult struct {
 	_      uint32
 }
 
-// writeRing uses io_uring to run one write at a time, and the sync after it, in a kernel thread. Together they take one
+// writeRing uses io_uring to run one write at a time, and the fsync after it, in a kernel thread. Together they take one
 // system call, which never blocks and need not involve Go's scheduler
 // (design note "Sockets and the log bypass the Go scheduler").
 type writeRing struct {
@@ -119,7 +119,7 @@ func (r *writeRing) close() error {
 }
 
 // write writes b, and then makes the file durable. If it returns errNotSubmitted, the write was not carried out completely
-// and there was no sync, so the caller may do both in another way. After any other error it is unknown what is durable,
+// and there was no fsync, so the caller may do both in another way. After any other error it is unknown what is durable,
 // and the ring must not be reused.
 func (r *writeRing) write(fd uintptr, b []byte, at int64) error {
 	r.requests[0] = ringRequest{

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestWriteRing: a write that fails, or is not complete, leaves the sync to the caller, who can find out why. The next use
+// TestWriteRing: a write that fails, or is not complete, leaves the fsync to the caller, who can find out why. The next use
 // of the ring gets its own result.
 func TestWriteRing(t *testing.T) {
 	r := writeRings.acquire()

@@ -80,7 +80,7 @@ func BenchmarkAppend(b *testing.B) {
 			for b.Loop() {
 				if at == len(batches) {
 					b.StopTimer()
-					if err := l.Rebase(0, 0); err != nil {
+					if err := l.ResetTo(0, 0); err != nil {
 						b.Fatal(err)
 					}
 					at = 0

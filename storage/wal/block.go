@@ -9,14 +9,14 @@ import (
 // compressMinBytes is the length above which compression pays off. A disk writes at least one sector anyway.
 const compressMinBytes = sectorBytes
 
-// packer compresses the records of each frame on its own
+// compressor compresses the records of each frame on its own
 // (design note "Each log frame is compressed on its own"), and reuses its buffer.
-type packer struct{ buf []byte }
+type compressor struct{ buf []byte }
 
-// pack returns the compressed records, valid until the next call, or nil if compression does not
+// compress returns the compressed records, valid until the next call, or nil if compression does not
 // pay off. A frame longer than frameTarget is a single record and is never compressed, so decompression
 // never needs a larger buffer.
-func (p *packer) pack(records []byte) []byte {
+func (p *compressor) compress(records []byte) []byte {
 	if len(records) <= compressMinBytes || len(records) > frameTarget {
 		return nil
 	}
@@ -30,12 +30,12 @@ func (p *packer) pack(records []byte) []byte {
 	return block
 }
 
-// unpacker decompresses blocks. It allocates its buffer only when it gets the first block.
-type unpacker struct{ buf []byte }
+// decompressor decompresses blocks. It allocates its buffer only when it gets the first block.
+type decompressor struct{ buf []byte }
 
-// unpack returns the records in a block, valid until the next call. It refuses a block that claims
+// decompress returns the records in a block, valid until the next call. It refuses a block that claims
 // to be longer than frameTarget.
-func (u *unpacker) unpack(block []byte) ([]byte, error) {
+func (u *decompressor) decompress(block []byte) ([]byte, error) {
 	n, err := s2.DecodedLen(block)
 	if err != nil {
 		return nil, fmt.Errorf("%w: compressed records: %w", errFrame, err)

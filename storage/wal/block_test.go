@@ -113,7 +113,7 @@ func TestFrames(t *testing.T) {
 		o := largeSegments()
 		o.Clean = true
 		l, rec := mustOpen(t, fsys, o)
-		if rec.Last != hist.last || l.LastChain() != hist.chain || !bytes.Equal(content(t, l), raw(recs)) {
+		if rec.Last != hist.last || l.LastChainHash() != hist.chain || !bytes.Equal(content(t, l), raw(recs)) {
 			t.Errorf("%s: reopened: got %+v, want last %v", tt.name, rec, hist.last)
 		}
 	}
@@ -234,7 +234,7 @@ func TestPositionsInsideAFrame(t *testing.T) {
 			cut, _ := mustOpen(t, copied, smallSegments())
 			end := cut.active().end
 			err := cut.TruncateAfter(r.Zxid)
-			chain := cut.LastChain()
+			chain := cut.LastChainHash()
 			if err != nil || chain != r.Chain || cut.active().end > end+sectorBytes {
 				t.Fatalf("TruncateAfter(%v): got %x, %v, %d bytes of %d", r.Zxid, chain, err, cut.active().end, end)
 			}
@@ -253,8 +253,8 @@ func TestPositionsInsideAFrame(t *testing.T) {
 // TestInspectEndsInsideAFrame: the last committed record can be inside a frame.
 func TestInspectEndsInsideAFrame(t *testing.T) {
 	bothKinds(t, func(t *testing.T, fsys *vfs.Memory, l *Log, recs []record.Record, _ frameAt) {
-		l.NoteCommitted(recs[16].Zxid)
-		require.NoError(t, l.Seal())
+		l.SetCommitted(recs[16].Zxid)
+		require.NoError(t, l.WriteSeal())
 		var got []byte
 		_, committed, err := Inspect(fsys, dir, func(r record.Record) error {
 			got = append(got, r.Raw...)
@@ -387,10 +387,10 @@ func FuzzUnpack(f *testing.F) {
 	f.Add(binary.AppendUvarint(nil, 1<<32-1))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var u unpacker
+		var u decompressor
 		var got []byte
 		var err error
-		if n := allocation.Bytes(func() { got, err = u.unpack(b) }); n > frameTarget+64<<10 {
+		if n := allocation.Bytes(func() { got, err = u.decompress(b) }); n > frameTarget+64<<10 {
 			t.Errorf("a block of %d bytes allocates %d", len(b), n)
 		}
 		if err != nil {
@@ -402,9 +402,9 @@ func FuzzUnpack(f *testing.F) {
 		if len(got) == 0 || len(got) > frameTarget {
 			t.Fatalf("got %d bytes", len(got))
 		}
-		var p packer
-		if block := p.pack(got); block != nil {
-			again, err := (&unpacker{}).unpack(block)
+		var p compressor
+		if block := p.compress(got); block != nil {
+			again, err := (&decompressor{}).decompress(block)
 			if err != nil || !bytes.Equal(again, got) {
 				t.Errorf("%d bytes became %d, %v", len(got), len(again), err)
 			}

@@ -19,9 +19,9 @@ type Position struct {
 	Chain uint64
 }
 
-// Bases returns the bases of all segment files in a directory, oldest first. A base is the zxid before a segment's
+// SegmentBaseZxids returns the bases of all segment files in a directory, oldest first. A base is the zxid before a segment's
 // first record. Bases opens no file.
-func Bases(fsys vfs.FS, dir string) (bases []zxid.Zxid, err error) {
+func SegmentBaseZxids(fsys vfs.FS, dir string) (bases []zxid.Zxid, err error) {
 	names, err := segmentNames(fsys, dir)
 	for _, name := range names {
 		base, _ := vfs.ParseNumberedName(segmentPrefix, name)
@@ -33,7 +33,7 @@ func Bases(fsys vfs.FS, dir string) (bases []zxid.Zxid, err error) {
 // Find returns the last readable position at or before z in the files of a log, or the zero Position if there is none.
 // It reads only one segment, and passes that segment's records up to z to the given function, which may be nil.
 func Find(fsys vfs.FS, dir string, z zxid.Zxid, visit func(record.Record)) (Position, error) {
-	bases, err := Bases(fsys, dir)
+	bases, err := SegmentBaseZxids(fsys, dir)
 	bases = slices.DeleteFunc(bases, func(base zxid.Zxid) bool { return base > z })
 	if err != nil || len(bases) == 0 {
 		return Position{}, err
@@ -66,7 +66,7 @@ func Find(fsys vfs.FS, dir string, z zxid.Zxid, visit func(record.Record)) (Posi
 // a log that have run separately can use the same zxid for different records.
 func (l *Log) Has(p Position) (bool, error) {
 	l.mu.Lock()
-	holds, last := l.holds(p.Zxid), Position{l.last, l.chain}
+	holds, last := l.contains(p.Zxid), Position{l.last, l.chain}
 	l.mu.Unlock()
 	if !holds || p.Zxid == last.Zxid {
 		return p == last, nil
@@ -79,11 +79,11 @@ func (l *Log) Has(p Position) (bool, error) {
 	return next.Chain == record.NextChain(p.Chain, next.Zxid, next.Kind, next.Body()), nil
 }
 
-// IsSupplanted reports whether the log's directory has the files of another log now, for example because a disk was
+// WasReplacedOnDisk reports whether the log's directory has the files of another log now, for example because a disk was
 // mounted there. The log must not be changed in that case, because it removes and replaces files by name, and would
-// destroy the other log's files (rule destroy-nothing-unread). If the files are a copy of this log, IsSupplanted
+// destroy the other log's files (rule destroy-nothing-unread). If the files are a copy of this log, WasReplacedOnDisk
 // returns false.
-func (l *Log) IsSupplanted() (bool, error) {
+func (l *Log) WasReplacedOnDisk() (bool, error) {
 	l.mu.Lock()
 	active, known := l.active(), l.landmarks
 	if l.noFileIdentity || active.f == nil {
@@ -94,7 +94,7 @@ func (l *Log) IsSupplanted() (bool, error) {
 	l.mu.Unlock()
 	defer l.release(active)
 
-	named, elsewhere := vfs.Locate(active.f, l.path(active.name))
+	named, elsewhere := vfs.CheckName(active.f, l.path(active.name))
 	if named {
 		return false, nil
 	}
@@ -111,11 +111,11 @@ func (l *Log) IsSupplanted() (bool, error) {
 		// The files in the directory end before the active segment. Log.Has cannot be used, because it would open an
 		// earlier segment by its name, which may now lead to the other log. Compare the files with the remembered
 		// landmarks instead.
-		if isCopy, err = known.recognize(l.fs, l.o.Dir, end.Zxid); isCopy {
+		if isCopy, err = known.isEarlierCopy(l.fs, l.o.Dir, end.Zxid); isCopy {
 			return false, nil
 		}
 	}
-	if vfs.Lacks(err) {
+	if vfs.IsExhausted(err) {
 		return false, fmt.Errorf("read the files in %s: %w", l.o.Dir, err)
 	}
 	// Nothing proves that the files are a copy of this log. If this log's file still exists elsewhere, report it as

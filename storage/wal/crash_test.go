@@ -49,7 +49,7 @@ func (allowed *allowedState) check(base zxid.Zxid, got []byte) error {
 // script runs every operation of a log. It updates allowed so that it always describes what a crash may
 // leave. It stops at the first error.
 func script(l *Log, allowed *allowedState) error {
-	h := history{last: l.Last(), chain: l.LastChain()}
+	h := history{last: l.LastZxid(), chain: l.LastChainHash()}
 	write := func(recs []record.Record) error {
 		allowed.recs = append(allowed.recs, recs...)
 		if err := l.Append(recs); err != nil {
@@ -62,7 +62,7 @@ func script(l *Log, allowed *allowedState) error {
 			return err
 		}
 		allowed.durable = len(allowed.recs)
-		return l.Headroom()
+		return l.PreallocateNextSegment()
 	}
 	for round := range 3 {
 		for i := range 9 {
@@ -72,19 +72,19 @@ func script(l *Log, allowed *allowedState) error {
 				return err
 			}
 			if i%4 == 3 {
-				continue // two batches in one sync
+				continue // two batches in one fsync
 			}
 			if err := sync(); err != nil {
 				return err
 			}
 			for range (i + round) % 3 {
-				l.NoteCommitted(l.Committed() + 1)
-				if err := l.SealLazily(); err != nil {
+				l.SetCommitted(l.Committed() + 1)
+				if err := l.SealWithoutFsync(); err != nil {
 					return err
 				}
 			}
 			if i%3 == 2 {
-				if err := l.Seal(); err != nil {
+				if err := l.WriteSeal(); err != nil {
 					return err
 				}
 			}
@@ -95,7 +95,7 @@ func script(l *Log, allowed *allowedState) error {
 		keep := len(allowed.recs) - 3 - 4*round
 		allowed.durable = keep
 		err := l.TruncateAfter(allowed.recs[keep-1].Zxid)
-		chain := l.LastChain()
+		chain := l.LastChainHash()
 		if err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func script(l *Log, allowed *allowedState) error {
 	base := history{zxid.New(99, 5), 1234}
 	fresh := &allowedState{baseMin: base.last, baseMax: base.last}
 	allowed.alt = fresh
-	if err := l.Rebase(base.last, base.chain); err != nil {
+	if err := l.ResetTo(base.last, base.chain); err != nil {
 		return err
 	}
 	*allowed = *fresh
@@ -138,7 +138,7 @@ type faultInjector struct {
 }
 
 func (c *faultInjector) hook(op vfs.Op, _ string) error {
-	if !op.Changes() {
+	if !op.ModifiesDisk() {
 		return nil
 	}
 	c.n++
@@ -258,7 +258,7 @@ func TestFailedOperationEverywhere(t *testing.T) {
 		if l != nil {
 			_ = l.Close()
 		}
-		if n := mem.Opened(); n > 0 {
+		if n := mem.OpenFileCount(); n > 0 {
 			t.Errorf("fault at %d: %d files stay open", at, n)
 		}
 		got := reopen(t, mem, &allowed, fmt.Sprintf("fault at %d", at))
@@ -288,13 +288,13 @@ func TestFailureIsFinal(t *testing.T) {
 		}
 		armed = false
 		calls := map[string]func() error{
-			"Append":      func() error { return l.Append(h.run(1, 1)) },
-			"Sync":        l.Sync,
-			"Seal":        l.Seal,
-			"SealLazily":  l.SealLazily,
-			"Headroom":    l.Headroom,
-			"Rebase":      func() error { return l.Rebase(1, 1) },
-			"TrimThrough": func() error { return l.TrimThrough(last) },
+			"Append":           func() error { return l.Append(h.run(1, 1)) },
+			"Sync":             l.Sync,
+			"Seal":             l.WriteSeal,
+			"SealWithoutFsync": l.SealWithoutFsync,
+			"Headroom":         l.PreallocateNextSegment,
+			"Rebase":           func() error { return l.ResetTo(1, 1) },
+			"TrimThrough":      func() error { return l.TrimThrough(last) },
 			"TruncateAfter": func() error {
 				err := l.TruncateAfter(last)
 				return err

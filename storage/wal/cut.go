@@ -13,14 +13,14 @@ import (
 // rebuildBatch is how much of a segment rebuild copies with one write.
 const rebuildBatch = 1 << 20
 
-// rebuild copies the records of src up to and including z into a new segment with the same base, but does not install
+// copySegmentThrough copies the records of src up to and including z into a new segment with the same base, but does not install
 // that segment. It returns the chain hash at z. It keeps the boundaries of frames, because records that are grouped
 // differently might compress worse, and no longer fit into the file. Only the frame with z can become longer, if its
 // remaining records are no longer worth compressing. It grows by at most an eighth of frameTarget.
-func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
+func (l *Log) copySegmentThrough(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 	h := src.header
 	h.generation = l.generation + 1
-	dst, err := l.begin(h)
+	dst, err := l.beginSegment(h)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -28,7 +28,7 @@ func (l *Log) rebuild(src *segment, z zxid.Zxid) (*segment, uint64, error) {
 	l.buf, l.frames = l.buf[:0], l.frames[:0]
 	flush := func() error {
 		_, err := dst.f.WriteAt(l.buf, dst.end)
-		l.noteWritten(dst)
+		l.advanceSegment(dst)
 		l.buf, l.frames = l.buf[:0], l.frames[:0]
 		return err
 	}
@@ -71,24 +71,24 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 	if base := l.segs[0].base; z < base {
 		return fmt.Errorf("%w: cannot truncate to %v, the log begins after %v", ErrTrimmed, z, base)
 	}
-	if !l.holds(z) {
+	if !l.contains(z) {
 		return fmt.Errorf("%w: cannot truncate to %v, the log ends with %v", ErrUnknown, z, l.last)
 	}
 	if z == l.last {
 		return l.Sync()
 	}
-	if err := l.prepare(); err != nil {
+	if err := l.prepareSpareSegment(); err != nil {
 		return err
 	}
 	i := l.segmentOf(z)
 	later, old, active := slices.Clone(l.segs[i+1:]), l.segs[i], l.active()
 	// Keep the old segment's file open from here on. If it were closed, a reader of that segment would open it by name,
 	// and could get the new file that replaces it.
-	if err := l.hold(old); err != nil {
+	if err := l.acquire(old); err != nil {
 		return err
 	}
 	defer l.release(old)
-	fresh, chain, err := l.rebuild(old, z)
+	fresh, chain, err := l.copySegmentThrough(old, z)
 	if err != nil {
 		return l.fail("truncate the log", err)
 	}
@@ -98,9 +98,9 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 	l.last, l.chain = z, chain
 	l.mu.Unlock()
 	l.release(active)
-	// Remove the newest first, and sync after each, so that a crash never leaves a gap.
+	// Remove the newest first, and fsync after each, so that a crash never leaves a gap.
 	for _, s := range slices.Backward(later) {
-		err := l.retire(s)
+		err := l.removeOrRecycle(s)
 		if err == nil {
 			err = l.dir.Sync()
 		}
@@ -108,7 +108,7 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 			return l.fail("truncate the log", errors.Join(err, fresh.f.Close()))
 		}
 	}
-	if err := l.install(fresh); err != nil {
+	if err := l.installSegment(fresh); err != nil {
 		return l.fail("truncate the log", err)
 	}
 	l.mu.Lock()
@@ -118,27 +118,27 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 	return nil
 }
 
-// Rebase empties the log. The next record must follow base, which has the given chain. The change
-// is atomic, and durable when Rebase returns (rule install-all-or-nothing).
+// ResetTo empties the log. The next record must follow base, which has the given chain. The change
+// is atomic, and durable when ResetTo returns (rule install-all-or-nothing).
 //
 // The caller must have a verified snapshot as of base, which has all committed records of the log.
-func (l *Log) Rebase(base zxid.Zxid, chain uint64) error {
+func (l *Log) ResetTo(base zxid.Zxid, chain uint64) error {
 	if l.failed != nil {
 		return l.failed
 	}
-	if err := l.prepare(); err != nil {
+	if err := l.prepareSpareSegment(); err != nil {
 		return err
 	}
 	for _, s := range l.segs {
 		if s.base == base {
-			if err := l.hold(s); err != nil { // as in TruncateAfter
+			if err := l.acquire(s); err != nil { // as in TruncateAfter
 				return err
 			}
 			defer l.release(s)
 		}
 	}
 	generation := l.generation + 1
-	s, err := l.begin(header{
+	s, err := l.beginSegment(header{
 		cluster:    l.o.ClusterID,
 		generation: generation,
 		floor:      generation,
@@ -147,7 +147,7 @@ func (l *Log) Rebase(base zxid.Zxid, chain uint64) error {
 	})
 	if err == nil {
 		// This invalidates all other segments, even if their files still exist.
-		err = l.install(s)
+		err = l.installSegment(s)
 	}
 	if err != nil {
 		return l.fail("empty the log", err)
@@ -163,7 +163,7 @@ func (l *Log) Rebase(base zxid.Zxid, chain uint64) error {
 		if replaced.name == s.name {
 			continue
 		}
-		if failure := l.retire(replaced); errors.Is(failure, vfs.ErrInUse) {
+		if failure := l.removeOrRecycle(replaced); errors.Is(failure, vfs.ErrInUse) {
 			l.obsolete = append(l.obsolete, replaced)
 		} else {
 			err = errors.Join(err, failure)

@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Place is how far Check has read. The zero value is the beginning of the log.
-type Place struct {
+// ScrubPosition is how far Scrub has read. The zero value is the beginning of the log.
+type ScrubPosition struct {
 	generation uint64
 	off        int64
 	// The cursor is kept so that its buffers are reused. Allocating new ones would keep the server from counting as
@@ -19,9 +19,9 @@ type Place struct {
 	cursor *cursor
 }
 
-// Check reads about the given number of bytes of the log from the disk, and notes any damage, which Damage then
+// Scrub reads about the given number of bytes of the log from the disk, and notes any damage, which Damage then
 // reports. It returns where to continue and how much it has read, which is 0 at the end of the log.
-func (l *Log) Check(from Place, size int64) (next Place, read int64) {
+func (l *Log) Scrub(from ScrubPosition, size int64) (next ScrubPosition, read int64) {
 	l.mu.Lock()
 	i := slices.IndexFunc(l.segs, func(s *segment) bool { return s.generation >= from.generation && s.damage == nil })
 	if i < 0 || l.closed {
@@ -41,21 +41,21 @@ func (l *Log) Check(from Place, size int64) (next Place, read int64) {
 	off := end
 	if err == nil {
 		// Try again after a failure, because a disk may fail a single read.
-		if off, err = l.check(s, from.cursor, from.off, end, size); err != nil {
-			off, err = l.check(s, from.cursor, from.off, end, size)
+		if off, err = l.scrubSegment(s, from.cursor, from.off, end, size); err != nil {
+			off, err = l.scrubSegment(s, from.cursor, from.off, end, size)
 		}
 		l.release(s)
 	}
 	l.noteDamage(s, err)
 	if err != nil || off >= end {
-		return Place{s.generation + 1, 0, from.cursor}, max(1, off-from.off)
+		return ScrubPosition{s.generation + 1, 0, from.cursor}, max(1, off-from.off)
 	}
-	return Place{s.generation, off, from.cursor}, off - from.off
+	return ScrubPosition{s.generation, off, from.cursor}, off - from.off
 }
 
-// CheckEnds reads the header and the last frames of every segment, and notes damage for Damage. That is quick, and finds files that were
-// deleted, emptied, cut short, or overwritten with an earlier copy.
-func (l *Log) CheckEnds() {
+// CheckSegmentEnds reads the header and the last frames of every segment, and notes damage for Damage. That is quick, and finds
+// files that were deleted, emptied, cut short, or overwritten with an earlier copy.
+func (l *Log) CheckSegmentEnds() {
 	l.mu.Lock()
 	segments := slices.Clone(l.segs)
 	l.mu.Unlock()
@@ -66,7 +66,7 @@ func (l *Log) CheckEnds() {
 }
 
 func (l *Log) checkEnds(s *segment, c *cursor) error {
-	if err := l.hold(s); err != nil {
+	if err := l.acquire(s); err != nil {
 		return err
 	}
 	defer l.release(s)
@@ -93,10 +93,10 @@ func (l *Log) checkHeader(s *segment) error {
 	return nil
 }
 
-// check reads the frames of s, starting at the given offset. If that offset is 0, it checks the header too. It returns
+// scrubSegment reads the frames of s, starting at the given offset. If that offset is 0, it checks the header too. It returns
 // the offset of the next frame.
-func (l *Log) check(s *segment, c *cursor, from, end, size int64) (int64, error) {
-	vfs.Evict(s.f, from, min(end-from, size+windowSize))
+func (l *Log) scrubSegment(s *segment, c *cursor, from, end, size int64) (int64, error) {
+	vfs.EvictFromPageCache(s.f, from, min(end-from, size+windowSize))
 	if from == 0 {
 		if err := l.checkHeader(s); err != nil {
 			return end, err
@@ -109,7 +109,7 @@ func (l *Log) check(s *segment, c *cursor, from, end, size int64) (int64, error)
 
 // noteDamage records that reading a segment has failed, unless the machine has only run out of a resource.
 func (l *Log) noteDamage(s *segment, err error) {
-	if err == nil || vfs.Lacks(err) {
+	if err == nil || vfs.IsExhausted(err) {
 		return
 	}
 	l.mu.Lock()
@@ -119,13 +119,13 @@ func (l *Log) noteDamage(s *segment, err error) {
 	}
 }
 
-// Damage is what Read and Check have found in the segments that are still part of the log.
+// Damage is what Read and Scrub have found in the segments that are still part of the log.
 type Damage struct {
 	Err error // nil if there is no damage
 	// Through is the last record of the last damaged segment. To remove the damage, call TrimThrough with this zxid or
 	// a later one.
 	Through zxid.Zxid
-	// Active is set if that segment is still written to. Call LeaveDamage first.
+	// Active is set if that segment is still written to. Call RollIfDamaged first.
 	Active bool
 }
 
@@ -145,17 +145,17 @@ func (l *Log) Damage() (d Damage) {
 	return d
 }
 
-// LeaveDamage begins a new segment if the active one is damaged. As with Append, the log stays usable if the disk has no space for it.
-func (l *Log) LeaveDamage() error {
+// RollIfDamaged begins a new segment if the active one is damaged. As with Append, the log stays usable if the disk has no space for it.
+func (l *Log) RollIfDamaged() error {
 	if l.failed != nil || !l.Damage().Active {
 		return l.failed
 	}
 	return l.rotate()
 }
 
-// AfterDamage returns the base of the segment that follows the one in which Open has found damage. The second result is
+// SegmentAfterDamage returns the base of the segment that follows the one in which Open has found damage. The second result is
 // true if there is such a segment, and a snapshot as of z contains all records before it.
-func AfterDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (base zxid.Zxid, covered bool) {
+func SegmentAfterDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (base zxid.Zxid, covered bool) {
 	names, err := segmentNames(fsys, dir)
 	i := slices.Index(names, damage.File)
 	if err != nil || i < 0 || i+1 == len(names) {
@@ -166,10 +166,10 @@ func AfterDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (ba
 }
 
 // DropDamaged removes the damaged segment of a closed log, and all segments before it. It changes nothing if
-// AfterDamage returns false. It compares only zxids, so the caller must know that the snapshot and the rest of the log
+// SegmentAfterDamage returns false. It compares only zxids, so the caller must know that the snapshot and the rest of the log
 // have all that the server has acknowledged.
 func DropDamaged(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (dropped bool, err error) {
-	base, covered := AfterDamage(fsys, dir, damage, z)
+	base, covered := SegmentAfterDamage(fsys, dir, damage, z)
 	if !covered {
 		return false, nil
 	}

@@ -13,11 +13,11 @@ func TestCheckReusesItsBuffers(t *testing.T) {
 		mustAppend(t, l, batch)
 	}
 	const size = 8 << 10
-	position, read := l.Check(Place{}, size)
+	position, read := l.Scrub(ScrubPosition{}, size)
 	steps := 0
 	bytes := allocation.Bytes(func() {
 		for ; read > 0; steps++ {
-			position, read = l.Check(position, size)
+			position, read = l.Scrub(position, size)
 		}
 	})
 	if steps < 20 || bytes > 2*windowSize || l.Damage().Err != nil {

@@ -23,14 +23,14 @@
 //
 // Append writes, and Sync makes the records durable. The log begins a new segment only after a
 // Sync, and the new segment's name is durable before it gets a record. So only the newest segment
-// can have an uncertain tail. TruncateAfter, Rebase and TrimThrough are durable when they return;
+// can have an uncertain tail. TruncateAfter, ResetTo and TrimThrough are durable when they return;
 // after a crash during one of them, Open finds the state before or after it, or, for TruncateAfter
-// and TrimThrough, an intermediate state without gaps. After a failed write or sync, every further
+// and TrimThrough, an intermediate state without gaps. After a failed write or fsync, every further
 // change fails with ErrFailed (rule failed-sync-is-final). The process must then end, and the next
 // Open copies everything that was not known to be durable into a new file before using it.
 //
-// A seal that SealLazily has written is part of the uncertain tail, like the batch that follows it. No frame records it
-// as durable before a sync has covered it, so a power cut that loses it leaves at most a torn tail.
+// A seal that SealWithoutFsync has written is part of the uncertain tail, like the batch that follows it. No frame records it
+// as durable before an fsync has covered it, so a power cut that loses it leaves at most a torn tail.
 //
 // # Recovery
 //
@@ -39,11 +39,12 @@
 // the invalid frame is the tail of a write that was never acknowledged, and Open removes and
 // reports it. In an older segment, or after a clean shutdown, every invalid frame is corruption.
 //
-// While the log is open, Read and Check note the segments that they find damaged. The caller removes
-// them with LeaveDamage and TrimThrough, once it has a snapshot with their records.
+// While the log is open, Read and Scrub note the segments that they find damaged. The caller removes
+// them with RollIfDamaged and TrimThrough, once it has a snapshot with their records.
 //
 // # Concurrency
 //
-// Only one goroutine may call the methods that change the log: Append, Sync, Seal, SealLazily, Headroom,
-// TruncateAfter, Rebase, TrimThrough, LeaveDamage, Unlinked, Relink, BindCluster, Close. All other methods are safe for concurrent use.
+// Only one goroutine may call the methods that change the log: Append, Sync, WriteSeal, SealWithoutFsync, PreallocateNextSegment,
+// TruncateAfter, ResetTo, TrimThrough, RollIfDamaged, IsActiveSegmentUnlinked, RecreateActiveSegment, BindCluster, Close. All
+// other methods are safe for concurrent use.
 package wal

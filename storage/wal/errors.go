@@ -14,7 +14,7 @@ var (
 	ErrMissing = errors.New("the log is missing")
 	// ErrForeign: the log belongs to another cluster.
 	ErrForeign = errors.New("the log belongs to another cluster")
-	// ErrFailed: an earlier write or sync failed; the process must end
+	// ErrFailed: an earlier write or fsync failed; the process must end
 	// (rule failed-sync-is-final).
 	ErrFailed = errors.New("an earlier write to the log failed")
 	// ErrGap: the record does not follow the last one.

@@ -22,8 +22,8 @@ func withSegments(t *testing.T, fsys vfs.FS, size int) *Log {
 }
 
 func checkAll(l *Log) {
-	for place, read := l.Check(Place{}, 1000); read > 0; {
-		place, read = l.Check(place, 1000)
+	for place, read := l.Scrub(ScrubPosition{}, 1000); read > 0; {
+		place, read = l.Scrub(place, 1000)
 	}
 }
 
@@ -61,7 +61,7 @@ func TestCleanLogWithoutItsEndIsRefused(t *testing.T) {
 func TestFailureInOpenLosesNoRecord(t *testing.T) {
 	for failing, failed := 1, true; failed; failing++ {
 		fsys := vfs.NewMemory()
-		last := withSegments(t, fsys, 1500).Last()
+		last := withSegments(t, fsys, 1500).LastZxid()
 		fsys.Kill()
 		operations := 0
 		l, _, err := Open(vfs.Faulty{Base: fsys, Hook: func(vfs.Op, string) error {
@@ -74,7 +74,7 @@ func TestFailureInOpenLosesNoRecord(t *testing.T) {
 		if err != nil {
 			l, _ = mustOpen(t, fsys, smallSegments())
 		}
-		require.Equal(t, last, l.Last(), "operation %d has failed", failing)
+		require.Equal(t, last, l.LastZxid(), "operation %d has failed", failing)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestCheckFindsDamageInEachSegment(t *testing.T) {
 			require.Error(t, damage.Err, "segment %d, offset %d", i, offset)
 			require.Equal(t, i == 3, damage.Active)
 
-			require.NoError(t, l.LeaveDamage())
+			require.NoError(t, l.RollIfDamaged())
 			require.NoError(t, l.TrimThrough(damage.Through))
 			require.NoError(t, l.Damage().Err)
 			require.Len(t, l.segs, max(1, 3-i), "the undamaged segments after it stay")
@@ -100,7 +100,7 @@ func TestCheckFindsDamageInEachSegment(t *testing.T) {
 func TestLackOfDescriptorsIsNoDamage(t *testing.T) {
 	var lack error
 	l := withSegments(t, vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
-		if op.Opens() {
+		if op.OpensFile() {
 			return lack
 		}
 		return nil
@@ -120,7 +120,7 @@ func TestDamagedSegmentIsDroppedOnlyIfCovered(t *testing.T) {
 		damaged  int
 		snapshot zxid.Zxid
 		left     int
-	}{{3, l.Last(), 4}, {1, segments[2].base - 1, 4}, {1, segments[2].base, 2}} {
+	}{{3, l.LastZxid(), 4}, {1, segments[2].base - 1, 4}, {1, segments[2].base, 2}} {
 		_, err := DropDamaged(fsys, dir, &CorruptError{File: segments[step.damaged].name}, step.snapshot)
 		require.NoError(t, err)
 		names, err := segmentNames(fsys, dir)
@@ -132,11 +132,11 @@ func TestDamagedSegmentIsDroppedOnlyIfCovered(t *testing.T) {
 // A file that is reused gets new frames, which its reader would take for damage. A damaged one may fail again.
 func TestSegmentInUseOrDamagedIsNotReused(t *testing.T) {
 	l := withSegments(t, vfs.NewMemory(), 1500)
-	require.NoError(t, l.hold(l.segs[0]))
+	require.NoError(t, l.acquire(l.segs[0]))
 	l.noteDamage(l.segs[1], syscall.EIO)
 	require.NoError(t, l.TrimThrough(l.segs[2].base))
 	require.Zero(t, l.Stats().Recycled)
-	require.NoError(t, l.TrimThrough(l.Last()))
+	require.NoError(t, l.TrimThrough(l.LastZxid()))
 	require.EqualValues(t, 1, l.Stats().Recycled)
 }
 
@@ -145,7 +145,7 @@ func TestTruncationOutsideTheLogChangesNothing(t *testing.T) {
 	require.NoError(t, l.TrimThrough(l.segs[1].base))
 	before := content(t, l)
 	require.ErrorIs(t, l.TruncateAfter(zxid.New(1, 0)), ErrTrimmed)
-	require.ErrorIs(t, l.TruncateAfter(l.Last()+1), ErrUnknown)
+	require.ErrorIs(t, l.TruncateAfter(l.LastZxid()+1), ErrUnknown)
 	require.NoError(t, l.Sync())
 	require.Equal(t, before, content(t, l))
 }

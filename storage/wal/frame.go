@@ -35,8 +35,8 @@ type frame struct {
 
 func (h frame) isSeal() bool { return h.length == 0 && !h.packed }
 
-// frameSum returns the checksum of a frame's header and offset.
-func frameSum(b []byte, off int64) uint32 {
+// frameChecksum returns the checksum of a frame's header and offset.
+func frameChecksum(b []byte, off int64) uint32 {
 	// Add the eight bytes of the offset without package crc32, which would move them to the heap.
 	offset, crc := uint64(off), ^uint32(0)
 	for range 8 {
@@ -58,14 +58,14 @@ func putFrame(b []byte, off int64, generation uint64, h frame) {
 	binary.LittleEndian.PutUint32(b[24:], length)
 	binary.LittleEndian.PutUint32(b[28:], h.count)
 	binary.LittleEndian.PutUint64(b[32:], uint64(h.committed))
-	binary.LittleEndian.PutUint32(b[4:], frameSum(b, off))
+	binary.LittleEndian.PutUint32(b[4:], frameChecksum(b, off))
 }
 
 // getFrame decodes the frame header at offset off of segment s.
 func getFrame(b []byte, off int64, s header) (frame, bool) {
 	if binary.LittleEndian.Uint32(b) != frameMagic ||
 		binary.LittleEndian.Uint64(b[8:]) != s.generation ||
-		binary.LittleEndian.Uint32(b[4:]) != frameSum(b, off) {
+		binary.LittleEndian.Uint32(b[4:]) != frameChecksum(b, off) {
 		return frame{}, false
 	}
 	h := frame{
@@ -80,8 +80,8 @@ func getFrame(b []byte, off int64, s header) (frame, bool) {
 	return h, true
 }
 
-// window reads a file sequentially through one buffer.
-type window struct {
+// bufferedReader reads a file sequentially through one buffer.
+type bufferedReader struct {
 	f     vfs.File
 	limit int64 // reads end here
 	buf   []byte
@@ -91,10 +91,10 @@ type window struct {
 const windowSize = 64 << 10
 
 // at returns n bytes at off, valid until the next call. They must end before the limit.
-func (w *window) at(off int64, n int) ([]byte, error) {
+func (w *bufferedReader) at(off int64, n int) ([]byte, error) {
 	if off < 0 || off+int64(n) > w.limit {
 		// Called only on failure, so that the hot path allocates no arguments.
-		invariant.Hold(false, "read of %d bytes at %d beyond %d", n, off, w.limit)
+		invariant.Assert(false, "read of %d bytes at %d beyond %d", n, off, w.limit)
 	}
 	if off >= w.start && off+int64(n) <= w.start+int64(len(w.buf)) {
 		return w.buf[off-w.start:][:n], nil
@@ -117,8 +117,8 @@ func (w *window) at(off int64, n int) ([]byte, error) {
 
 // cursor iterates over frames that have already been checked.
 type cursor struct {
-	w       window
-	blocks  unpacker
+	w       bufferedReader
+	blocks  decompressor
 	recs    []record.Record // for walk
 	segment header
 	at      int64 // the offset of the frame that cursor.next returned last
@@ -147,7 +147,7 @@ func (c *cursor) next() (records []byte, count uint32, err error) {
 		}
 		records, err = c.w.at(c.at+frameHeader, int(h.length))
 		if err == nil && h.packed {
-			records, err = c.blocks.unpack(records)
+			records, err = c.blocks.decompress(records)
 		}
 		return records, h.count, err
 	}

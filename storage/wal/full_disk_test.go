@@ -54,15 +54,15 @@ func TestFullDiskBeforeTheEnd(t *testing.T) {
 		l, _ := mustOpen(t, copyOnWrite{disk, &full}, o)
 		h := new(history)
 		mustAppend(t, l, h.run(5, 100))
-		require.NoError(t, l.Seal())
+		require.NoError(t, l.WriteSeal())
 		last := h.last
 		later := h.noisy(5, 900, 900)
 		full = true
-		if err := l.Append(later); !vfs.Lacks(err) {
+		if err := l.Append(later); !vfs.IsExhausted(err) {
 			t.Fatalf("got %v, want no space", err)
 		}
 		if full = false; again {
-			require.NoError(t, l.AppendLast(later))
+			require.NoError(t, l.AppendBeforeSync(later))
 			last = h.last
 		}
 		o.Clean = l.Close() == nil
@@ -70,8 +70,8 @@ func TestFullDiskBeforeTheEnd(t *testing.T) {
 			t.Errorf("the shutdown is clean: %v, want %v", o.Clean, again)
 		}
 		l, _ = mustOpen(t, disk, o)
-		if l.Last() != last {
-			t.Errorf("the log ends at %v, want %v", l.Last(), last)
+		if l.LastZxid() != last {
+			t.Errorf("the log ends at %v, want %v", l.LastZxid(), last)
 		}
 		require.NoError(t, l.Close())
 	}

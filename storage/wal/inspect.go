@@ -96,7 +96,7 @@ func (i *inspection) read() error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = l.abandon(nil) }()
+	defer func() { _ = l.closeWithError(nil) }()
 	base := l.segs[0].base
 	if !i.started {
 		i.started, i.base, i.after = true, base, base
@@ -139,14 +139,14 @@ func inspect(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 		err = fmt.Errorf("%w: %s has no segment", ErrMissing, o.Dir)
 	}
 	for i := 0; err == nil && i < len(l.segs); i++ {
-		err = l.hold(l.segs[i]) // keep the file open, because the running server may remove it
+		err = l.acquire(l.segs[i]) // keep the file open, because the running server may remove it
 	}
 	scan := scanner{clean: o.Clean}
 	if err == nil {
 		err = scan.scanAll(l)
 	}
 	if err != nil {
-		return nil, Recovered{}, l.abandon(err)
+		return nil, Recovered{}, l.closeWithError(err)
 	}
 	l.last, l.chain, l.spans, l.committed = scan.last, scan.chain, scan.spans, scan.committed
 	return l, Recovered{Last: l.last, Torn: scan.torn}, nil

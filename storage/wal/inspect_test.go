@@ -28,11 +28,11 @@ func TestInspectWhileTheLogIsOpen(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, l.Append([]record.Record{r}))
 		require.NoError(t, l.Sync())
-		require.NoError(t, l.Headroom())
+		require.NoError(t, l.PreallocateNextSegment())
 		chain, z = r.Chain, z+1
 	}
-	l.NoteCommitted(zxid.New(1, 70))
-	require.NoError(t, l.Seal())
+	l.SetCommitted(zxid.New(1, 70))
+	require.NoError(t, l.WriteSeal())
 	var got []zxid.Zxid
 	base, committed, err := Inspect(fs, "/log", func(r record.Record) error {
 		got = append(got, r.Zxid)
@@ -57,8 +57,8 @@ func TestInspectWhileSegmentsAreRemoved(t *testing.T) {
 		recs := new(history).run(100, 500)
 		mustAppend(t, l, recs)
 		last := recs[len(recs)-1].Zxid
-		l.NoteCommitted(last)
-		require.NoError(t, l.Seal())
+		l.SetCommitted(last)
+		require.NoError(t, l.WriteSeal())
 		opened := 0
 		running := vfs.Faulty{Base: disk, Hook: func(op vfs.Op, name string) error {
 			if op == vfs.OpOpen && strings.Contains(name, segmentPrefix) {
@@ -109,15 +109,15 @@ func TestInspectWhileSegmentsAreReused(t *testing.T) {
 	l, _ := mustOpen(t, disk, smallSegments())
 	h := new(history)
 	mustAppend(t, l, h.run(100, 500))
-	l.NoteCommitted(h.last)
-	require.NoError(t, l.Seal())
+	l.SetCommitted(h.last)
+	require.NoError(t, l.WriteSeal())
 	last := h.last
 	read := 0
 	_, _, err := Inspect(disk, dir, func(record.Record) error {
 		if read++; read == 1 {
 			require.NoError(t, l.TrimThrough(last))
 			mustAppend(t, l, h.noisy(100, 500, 500))
-			require.NoError(t, l.Seal())
+			require.NoError(t, l.WriteSeal())
 		}
 		return nil
 	})

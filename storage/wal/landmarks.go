@@ -8,10 +8,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// landmarks are positions that a log remembers, so that it can recognize an earlier copy of itself even when it can no
+// knownPositions are positions that a log remembers, so that it can recognize an earlier copy of itself even when it can no
 // longer read its own records from that time. They are the base of each segment, and the first few records and the last
 // record of each epoch. A copy that has run separately begins its own epoch, so it differs at one of these positions.
-type landmarks []Position
+type knownPositions []Position
 
 const (
 	// firstRecords is how many records at the start of each epoch are landmarks. One is not enough, because the first
@@ -20,7 +20,7 @@ const (
 	landmarksMax = 1 << 16
 )
 
-func (m *landmarks) add(p Position) {
+func (m *knownPositions) add(p Position) {
 	if len(*m) == landmarksMax {
 		*m = (*m)[1:]
 	}
@@ -29,7 +29,7 @@ func (m *landmarks) add(p Position) {
 
 // addFrom adds those of the records that are landmarks. The argument 'previous' is the position just before the first
 // record.
-func (m *landmarks) addFrom(previous Position, recs []record.Record) {
+func (m *knownPositions) addFrom(previous Position, recs []record.Record) {
 	if len(recs) == 0 || previous.Zxid.Counter() >= firstRecords && recs[len(recs)-1].Zxid.Epoch() == previous.Zxid.Epoch() {
 		return
 	}
@@ -44,9 +44,9 @@ func (m *landmarks) addFrom(previous Position, recs []record.Record) {
 	}
 }
 
-// recognize reports whether the log in dir, which ends at the given zxid, has only records that this log has had.
-func (m landmarks) recognize(fsys vfs.FS, dir string, end zxid.Zxid) (bool, error) {
-	bases, err := Bases(fsys, dir)
+// isEarlierCopy reports whether the log in dir, which ends at the given zxid, has only records that this log has had.
+func (m knownPositions) isEarlierCopy(fsys vfs.FS, dir string, end zxid.Zxid) (bool, error) {
+	bases, err := SegmentBaseZxids(fsys, dir)
 	if err != nil || len(bases) == 0 {
 		return false, err
 	}

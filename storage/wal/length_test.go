@@ -15,7 +15,7 @@ func TestBytesAfterIgnoresCompression(t *testing.T) {
 	recs := new(history).noisy(20, size, size/10)
 	mustAppend(t, l, recs)
 	require.InDelta(t, 20*size, l.BytesAfter(0), size/2)
-	require.Zero(t, l.BytesAfter(l.Last()))
+	require.Zero(t, l.BytesAfter(l.LastZxid()))
 
 	require.NoError(t, l.TruncateAfter(recs[15].Zxid))
 	require.InDelta(t, 12*size, l.BytesAfter(recs[3].Zxid), size/2)

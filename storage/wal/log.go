@@ -35,7 +35,7 @@ func (o Options) withDefaults() Options {
 	if o.Spares == 0 {
 		o.Spares = 2
 	}
-	invariant.Hold(o.SegmentBytes > segmentHeader+frameHeader, "segment of %d bytes", o.SegmentBytes)
+	invariant.Assert(o.SegmentBytes > segmentHeader+frameHeader, "segment of %d bytes", o.SegmentBytes)
 	return o
 }
 
@@ -55,7 +55,7 @@ type Log struct {
 	// Used only by the writer's goroutine.
 	buf             []byte
 	frames          []bufferedFrame // the frames in buf
-	packer          packer
+	packer          compressor
 	durable         int64      // the offset up to which the active segment is durable
 	sealed          bool       // the active segment ends with a seal (an empty frame) that marks all earlier frames as durable
 	onlySealsDirty  bool       // all frames that are not durable yet are seals
@@ -68,7 +68,7 @@ type Log struct {
 	obsolete        []*segment // files that are no longer part of the log, and wait for Log.purge; oldest first
 	spareCount      int        // number for the next spare's name
 	noFileIdentity  bool       // the file system cannot tell whether a name still refers to an open file
-	// activePath caches the path of the active segment, so that Unlinked need not build it before every write.
+	// activePath caches the path of the active segment, so that IsActiveSegmentUnlinked need not build it before every write.
 	activePath struct{ name, path string }
 
 	// mu guards the fields below, which only the writer changes. A server's event loop takes it, so it is never held during a
@@ -82,7 +82,7 @@ type Log struct {
 	failed error
 	stats  Stats
 
-	landmarks landmarks
+	landmarks knownPositions
 }
 
 func (l *Log) active() *segment { return l.segs[len(l.segs)-1] }
@@ -100,9 +100,9 @@ func (l *Log) fail(op string, err error) error {
 	return err
 }
 
-// NoteCommitted notes in all further frames that the records up to z are committed. After a restart the server
-// applies them without waiting for a leader. If the log is already sealed, Seal will write another seal.
-func (l *Log) NoteCommitted(z zxid.Zxid) {
+// SetCommitted notes in all further frames that the records up to z are committed. After a restart the server
+// applies them without waiting for a leader. If the log is already sealed, WriteSeal will write another seal.
+func (l *Log) SetCommitted(z zxid.Zxid) {
 	if z > l.committed {
 		l.committed, l.sealed = z, false
 	}
@@ -114,14 +114,14 @@ func (l *Log) Committed() zxid.Zxid { return l.committed }
 
 // Append writes records after the last one, without making them durable. It refuses records that
 // leave a gap (ErrGap) or belong to another history (ErrChain), and fails if there is no disk space or no file
-// descriptor for a new segment (vfs.Lacks). In these cases it adds nothing, and the log stays usable.
+// descriptor for a new segment (vfs.IsExhausted). In these cases it adds nothing, and the log stays usable.
 func (l *Log) Append(recs []record.Record) error { return l.append(recs, false) }
 
-// AppendLast is like Append, for a caller that calls Sync next. Where possible, it writes and syncs in one step, which
+// AppendBeforeSync is like Append, for a caller that calls Sync next. Where possible, it writes and fsyncs in one step, which
 // is faster.
-func (l *Log) AppendLast(recs []record.Record) error { return l.append(recs, true) }
+func (l *Log) AppendBeforeSync(recs []record.Record) error { return l.append(recs, true) }
 
-func (l *Log) append(recs []record.Record, syncNext bool) error {
+func (l *Log) append(recs []record.Record, fsyncNext bool) error {
 	if l.failed != nil {
 		return l.failed
 	}
@@ -153,12 +153,12 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 	s := l.active()
 	l.encode(s, recs, l.durable)
 	l.onlySealsDirty = false
-	if err := l.write(s, syncNext); err != nil {
+	if err := l.write(s, fsyncNext); err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.noteWritten(s)
+	l.advanceSegment(s)
 	for i := range recs {
 		l.spans = record.ExtendSpans(l.spans, recs[i].Zxid)
 	}
@@ -173,11 +173,11 @@ func (l *Log) append(recs []record.Record, syncNext bool) error {
 	return nil
 }
 
-// write writes l.buf after the last frame of s. With syncNext, it makes s durable if that can be done in one step.
-func (l *Log) write(s *segment, syncNext bool) error {
+// write writes l.buf after the last frame of s. With fsyncNext, it makes s durable if that can be done in one step.
+func (l *Log) write(s *segment, fsyncNext bool) error {
 	end, done := s.end+int64(len(l.buf)), false
 	var err error
-	if f, ok := s.f.(vfs.SyncWriter); ok && syncNext {
+	if f, ok := s.f.(vfs.SyncWriter); ok && fsyncNext {
 		if done, err = f.WriteSync(l.buf, s.end); err != nil {
 			return l.fail("sync "+s.name, err)
 		}
@@ -188,7 +188,7 @@ func (l *Log) write(s *segment, syncNext bool) error {
 	switch {
 	// A copy-on-write file system can run out of space here. That is not final, because the next write overwrites this
 	// partial one.
-	case vfs.Lacks(err):
+	case vfs.IsExhausted(err):
 		l.partialWriteEnd = max(l.partialWriteEnd, end)
 		return fmt.Errorf("write %s: %w", s.name, withoutSpareName(err))
 	case err != nil:
@@ -233,31 +233,31 @@ func (l *Log) encodeFrame(s *segment, recs []record.Record, durable int64) {
 	}
 	l.frames = append(l.frames, bufferedFrame{indexEntry{recs[0].Zxid, off}, int64(len(l.buf) - start)})
 	h := frame{durable: durable, committed: l.committed, count: uint32(len(recs))}
-	if block := l.packer.pack(l.buf[start+frameHeader:]); block != nil {
+	if block := l.packer.compress(l.buf[start+frameHeader:]); block != nil {
 		l.buf, h.packed = append(l.buf[:start+frameHeader], block...), true
 	}
 	h.length = int64(len(l.buf) - start - frameHeader)
 	putFrame(l.buf[start:], off, s.generation, h)
 }
 
-// noteWritten updates s after the frames in l.buf were written to its end. The caller holds Log.mu if s can have readers.
-func (l *Log) noteWritten(s *segment) {
+// advanceSegment updates s after the frames in l.buf were written to its end. The caller holds Log.mu if s can have readers.
+func (l *Log) advanceSegment(s *segment) {
 	for _, w := range l.frames {
-		s.noteFrame(w.indexEntry, w.size)
+		s.indexFrame(w.indexEntry, w.size)
 	}
 	s.end += int64(len(l.buf))
 }
 
 // Sync makes everything appended durable.
 func (l *Log) Sync() error {
-	if l.onlySealsDirty { // an election must not wait for a sync that covers only seals
+	if l.onlySealsDirty { // an election must not wait for an fsync that covers only seals
 		return l.failed
 	}
-	return l.syncFrames()
+	return l.fsyncFrames()
 }
 
-// syncFrames makes all frames durable, including seals.
-func (l *Log) syncFrames() error {
+// fsyncFrames makes all frames durable, including seals.
+func (l *Log) fsyncFrames() error {
 	if l.failed != nil {
 		return l.failed
 	}
@@ -272,37 +272,37 @@ func (l *Log) syncFrames() error {
 	return nil
 }
 
-// Seal durably notes that everything appended is durable, so that later damage is not mistaken for
+// WriteSeal durably notes that everything appended is durable, so that later damage is not mistaken for
 // a torn tail. Call it when the log is idle; further calls are cheap.
-func (l *Log) Seal() error {
-	if err := l.syncFrames(); err != nil || l.sealed {
+func (l *Log) WriteSeal() error {
+	if err := l.fsyncFrames(); err != nil || l.sealed {
 		return err
 	}
-	if err := l.writeSeal(true); err != nil {
+	if err := l.appendSealFrame(true); err != nil {
 		return err
 	}
-	return l.syncFrames()
+	return l.fsyncFrames()
 }
 
-// SealLazily is like Seal, but does not sync the seal. Readers see it at once, and it survives the end of the process.
-// It is safe from a power cut only once later records have been synced, or Seal has been called.
-func (l *Log) SealLazily() error {
+// SealWithoutFsync is like WriteSeal, but does not fsync the seal. Readers see it at once, and it survives the end of the process.
+// It is safe from a power cut only once later records have been fsynced, or WriteSeal has been called.
+func (l *Log) SealWithoutFsync() error {
 	if err := l.Sync(); err != nil || l.sealed {
 		return err
 	}
 	l.onlySealsDirty = true
-	return l.writeSeal(false)
+	return l.appendSealFrame(false)
 }
 
-// writeSeal adds a seal, a frame without records, to the active segment. syncNext means the same as in Log.write.
-func (l *Log) writeSeal(syncNext bool) error {
+// appendSealFrame adds a seal, a frame without records, to the active segment. fsyncNext means the same as in Log.write.
+func (l *Log) appendSealFrame(fsyncNext bool) error {
 	s := l.active()
-	// If earlier frames are not durable yet, this seal cannot vouch for them, so Seal must add another one later.
+	// If earlier frames are not durable yet, this seal cannot vouch for them, so WriteSeal must add another one later.
 	// Without that second seal, older releases would copy the segment when they open the log.
 	coversAll := l.durable == s.end
 	l.buf = append(l.buf[:0], make([]byte, frameHeader)...)
 	putFrame(l.buf, s.end, s.generation, frame{durable: l.durable, committed: l.committed})
-	if err := l.write(s, syncNext); err != nil {
+	if err := l.write(s, fsyncNext); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -319,9 +319,9 @@ var errUnfinished = errors.New("the log ends with a write for which the disk had
 // Close seals and closes the log. Current readers can finish.
 func (l *Log) Close() error {
 	if l.o.ReadOnly || l.unrepaired != nil {
-		return l.abandon(nil)
+		return l.closeWithError(nil)
 	}
-	err := l.Seal()
+	err := l.WriteSeal()
 	if errors.Is(l.failed, ErrClosed) {
 		return err
 	}
@@ -347,15 +347,15 @@ func (l *Log) closeFiles() (err error) {
 	return err
 }
 
-// Last returns the zxid of the last record, or the base of an empty log.
-func (l *Log) Last() zxid.Zxid {
+// LastZxid returns the zxid of the last record, or the base of an empty log.
+func (l *Log) LastZxid() zxid.Zxid {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.last
 }
 
-// LastChain returns the chain at Last.
-func (l *Log) LastChain() uint64 {
+// LastChainHash returns the chain at Last.
+func (l *Log) LastChainHash() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.chain
@@ -371,8 +371,8 @@ func (l *Log) Base() (zxid.Zxid, uint64) {
 	return l.segs[0].base, l.segs[0].header.chain
 }
 
-// Spans returns the last record of each epoch in the log, including the base's epoch.
-func (l *Log) Spans() []record.Span {
+// EpochEnds returns the last record of each epoch in the log, including the base's epoch.
+func (l *Log) EpochEnds() []record.Span {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.spans)

@@ -101,7 +101,7 @@ func TestAppendReadReopen(t *testing.T) {
 			o.Dir = t.TempDir()
 		}
 		l, rec := mustOpen(t, fsys, o)
-		if rec.Last != 0 || rec.Torn != nil || l.Spans() != nil {
+		if rec.Last != 0 || rec.Torn != nil || l.EpochEnds() != nil {
 			t.Errorf("new log: got %+v", rec)
 		}
 		var h history
@@ -119,13 +119,13 @@ func TestAppendReadReopen(t *testing.T) {
 			}
 		}
 		spans := []record.Span{{Epoch: 1, Last: 29}, {Epoch: 4, Last: 5}}
-		if got := l.Spans(); !slices.Equal(got, spans) {
+		if got := l.EpochEnds(); !slices.Equal(got, spans) {
 			t.Errorf("Spans: got %v, want %v", got, spans)
 		}
 		require.NoError(t, l.Close())
 		o.Create, o.Clean = false, true
 		l, rec = mustOpen(t, fsys, o)
-		if rec.Last != h.last || l.LastChain() != h.chain || rec.Rewritten {
+		if rec.Last != h.last || l.LastChainHash() != h.chain || rec.Rewritten {
 			t.Errorf("reopened: got %+v, want last %v", rec, h.last)
 		}
 		var got []byte
@@ -133,8 +133,8 @@ func TestAppendReadReopen(t *testing.T) {
 			got = append(got, raw(recs)...)
 			return nil
 		}))
-		if !bytes.Equal(got, raw(recs)) || !slices.Equal(l.Spans(), spans) {
-			t.Errorf("reopened: %d bytes, spans %v, want %d, %v", len(got), l.Spans(), len(raw(recs)), spans)
+		if !bytes.Equal(got, raw(recs)) || !slices.Equal(l.EpochEnds(), spans) {
+			t.Errorf("reopened: %d bytes, spans %v, want %d, %v", len(got), l.EpochEnds(), len(raw(recs)), spans)
 		}
 		require.NoError(t, l.Close())
 		if err := l.Append(h.run(1, 1)); !errors.Is(err, ErrClosed) {
@@ -215,9 +215,9 @@ func TestTruncateEverywhere(t *testing.T) {
 			cut = history{recs[i].Zxid, recs[i].Chain}
 		}
 		err := l.TruncateAfter(cut.last)
-		chain := l.LastChain()
-		if err != nil || chain != cut.chain || l.Last() != cut.last {
-			t.Fatalf("TruncateAfter(%v): got %x, %v, last %v, want chain %x", cut.last, chain, err, l.Last(), cut.chain)
+		chain := l.LastChainHash()
+		if err != nil || chain != cut.chain || l.LastZxid() != cut.last {
+			t.Fatalf("TruncateAfter(%v): got %x, %v, last %v, want chain %x", cut.last, chain, err, l.LastZxid(), cut.chain)
 		}
 		more := []record.Record{cut.add(zxid.New(9, 0), "nine")}
 		mustAppend(t, l, more)
@@ -225,11 +225,11 @@ func TestTruncateEverywhere(t *testing.T) {
 		if got := content(t, l); !bytes.Equal(got, want) {
 			t.Errorf("after TruncateAfter(%v): %d bytes, want %d", cut.last, len(got), len(want))
 		}
-		spans := l.Spans()
+		spans := l.EpochEnds()
 		require.NoError(t, l.Close())
 		l, _ = mustOpen(t, fsys, smallSegments())
-		if !bytes.Equal(content(t, l), want) || !slices.Equal(l.Spans(), spans) {
-			t.Errorf("reopened after TruncateAfter(%v): spans %v, want %v", cut.last, l.Spans(), spans)
+		if !bytes.Equal(content(t, l), want) || !slices.Equal(l.EpochEnds(), spans) {
+			t.Errorf("reopened after TruncateAfter(%v): spans %v, want %v", cut.last, l.EpochEnds(), spans)
 		}
 	}
 }
@@ -240,7 +240,7 @@ func TestRebase(t *testing.T) {
 	var h history
 	mustAppend(t, l, h.run(50, 300))
 	base := history{zxid.New(7, 3), 77}
-	require.NoError(t, l.Rebase(base.last, base.chain))
+	require.NoError(t, l.ResetTo(base.last, base.chain))
 	if _, err := l.Read(zxid.New(1, 2), 1, nil); !errors.Is(err, ErrTrimmed) {
 		t.Errorf("Read before the base: got %v", err)
 	}
@@ -284,7 +284,7 @@ func TestRecycledSegmentsHideOldContent(t *testing.T) {
 	var h history
 	for range 40 {
 		mustAppend(t, l, h.run(10, 100))
-		require.NoError(t, l.Headroom())
+		require.NoError(t, l.PreallocateNextSegment())
 		require.NoError(t, l.TrimThrough(h.last))
 		require.NoError(t, l.Close())
 		var rec Recovered
@@ -306,7 +306,7 @@ func TestFullDiskIsDetectedEarly(t *testing.T) {
 	fsys.SetCapacity(6000)
 	var h history
 	mustAppend(t, l, h.run(20, 100))
-	if err := l.Headroom(); err == nil {
+	if err := l.PreallocateNextSegment(); err == nil {
 		t.Errorf("Headroom on a full disk: got nil")
 	}
 	next := h
@@ -315,7 +315,7 @@ func TestFullDiskIsDetectedEarly(t *testing.T) {
 		t.Fatalf("Append on a full disk: got nil")
 	}
 	fsys.SetCapacity(1 << 20)
-	require.NoError(t, l.Headroom())
+	require.NoError(t, l.PreallocateNextSegment())
 	mustAppend(t, l, recs)
 }
 
@@ -323,7 +323,7 @@ func TestFullDiskIsDetectedEarly(t *testing.T) {
 func TestNoDescriptors(t *testing.T) {
 	exhausted := false
 	fsys := vfs.Faulty{Base: vfs.NewMemory(), Hook: func(op vfs.Op, _ string) error {
-		if exhausted && op.Opens() {
+		if exhausted && op.OpensFile() {
 			return syscall.EMFILE
 		}
 		return nil
@@ -340,23 +340,23 @@ func TestNoDescriptors(t *testing.T) {
 	}{
 		{"Append", func() error { return l.Append(later) }, h.last},
 		{"TruncateAfter", func() error { return l.TruncateAfter(early) }, early},
-		{"Rebase", func() error { return l.Rebase(h.last+100, 7) }, h.last + 100},
+		{"Rebase", func() error { return l.ResetTo(h.last+100, 7) }, h.last + 100},
 	} {
-		require.NoError(t, l.Headroom())
+		require.NoError(t, l.PreallocateNextSegment())
 		for l.next.f != nil { // use up what was prepared
 			require.NoError(t, l.next.f.Close())
 			l.next = spare{}
 		}
 		l.spares = nil
-		before := l.Last()
+		before := l.LastZxid()
 		exhausted = true
-		if err := step.do(); !vfs.Lacks(err) || l.Last() != before {
-			t.Fatalf("%s: got %v and the last record %v, want no descriptor and %v", step.name, err, l.Last(), before)
+		if err := step.do(); !vfs.IsExhausted(err) || l.LastZxid() != before {
+			t.Fatalf("%s: got %v and the last record %v, want no descriptor and %v", step.name, err, l.LastZxid(), before)
 		}
 		exhausted = false
 		require.NoError(t, step.do())
-		if l.Last() != step.last {
-			t.Errorf("%s: the last record is %v, want %v", step.name, l.Last(), step.last)
+		if l.LastZxid() != step.last {
+			t.Errorf("%s: the last record is %v, want %v", step.name, l.LastZxid(), step.last)
 		}
 	}
 }
@@ -388,7 +388,7 @@ func TestOpenFiles(t *testing.T) {
 	check()
 	require.NoError(t, l.TruncateAfter(l.segs[2].base+1))
 	check()
-	require.NoError(t, l.TrimThrough(l.Last()))
+	require.NoError(t, l.TrimThrough(l.LastZxid()))
 	check()
 }
 
@@ -438,12 +438,12 @@ func TestReadersDuringChanges(t *testing.T) {
 		}
 		if i%11 == 0 {
 			err := l.TruncateAfter(h.last - 2)
-			chain := l.LastChain()
+			chain := l.LastChainHash()
 			require.NoError(t, err)
 			h = history{h.last - 2, chain}
 		}
 		if i%50 == 49 {
-			require.NoError(t, l.Rebase(h.last, h.chain))
+			require.NoError(t, l.ResetTo(h.last, h.chain))
 		}
 	}
 	close(stop)
@@ -472,7 +472,7 @@ func BenchmarkAppendSync(b *testing.B) {
 					h.last = z
 				}
 				recs, _ = record.DecodeAll(buf, recs[:0])
-				if err := errors.Join(l.Append(recs), l.Sync(), l.Headroom()); err != nil {
+				if err := errors.Join(l.Append(recs), l.Sync(), l.PreallocateNextSegment()); err != nil {
 					b.Fatal(err)
 				}
 				if l.Bytes() > 256<<20 {
@@ -492,12 +492,12 @@ func TestSealedEmptySegmentStaysActive(t *testing.T) {
 	fsys := vfs.NewMemory()
 	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
-	require.NoError(t, l.Seal())
+	require.NoError(t, l.WriteSeal())
 	mustAppend(t, l, h.run(40, 200))
 	require.NoError(t, l.Sync())
 	mustAppend(t, l, h.run(40, 200))
 	require.NoError(t, l.Sync())
-	last := l.Last()
+	last := l.LastZxid()
 	require.NoError(t, l.TrimThrough(last))
 	require.NoError(t, l.Close())
 	l, rec := mustOpen(t, fsys, smallSegments())
@@ -514,14 +514,14 @@ func TestSealAgainAfterACommit(t *testing.T) {
 	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(5, 100))
-	require.NoError(t, l.Seal())
+	require.NoError(t, l.WriteSeal())
 	size := l.Bytes()
-	require.NoError(t, l.Seal())
+	require.NoError(t, l.WriteSeal())
 	if l.Bytes() != size {
 		t.Errorf("a repeated seal without news takes %d bytes", l.Bytes()-size)
 	}
-	l.NoteCommitted(h.last)
-	require.NoError(t, l.Seal())
+	l.SetCommitted(h.last)
+	require.NoError(t, l.WriteSeal())
 	after := fsys.Crash(rand.New(rand.NewPCG(1, 1)))
 	l, rec := mustOpen(t, after, smallSegments())
 	if l.Committed() != h.last || rec.Last != h.last {

@@ -18,7 +18,7 @@ import (
 func (l *Log) purge() error {
 	for len(l.obsolete) > 0 {
 		// Remove one at a time, because a crash must not restore an older segment without the next one.
-		err := l.retire(l.obsolete[0])
+		err := l.removeOrRecycle(l.obsolete[0])
 		if errors.Is(err, vfs.ErrInUse) {
 			return fmt.Errorf("trim the log: %w", err)
 		}
@@ -63,19 +63,19 @@ func (l *Log) moveToNewFile(s *segment) error {
 		return errors.Join(err, fresh.f.Close())
 	}
 	_ = s.f.Close() // the copy has its content
-	l.giveUpSpare(s.name)
+	l.abandonSpareSegment(s.name)
 	s.name, s.f = fresh.name, fresh.f
 	return nil
 }
 
-// giveUpSpare stops using a spare file that another program has open, and lets the next purge remove it.
-func (l *Log) giveUpSpare(name string) { l.obsolete = append(l.obsolete, &segment{name: name}) }
+// abandonSpareSegment stops using a spare file that another program has open, and lets the next purge remove it.
+func (l *Log) abandonSpareSegment(name string) { l.obsolete = append(l.obsolete, &segment{name: name}) }
 
 // CanTrimThrough reports whether TrimThrough would remove a segment.
 func (l *Log) CanTrimThrough(z zxid.Zxid) bool { return len(l.segs) > 1 && l.segs[1].base <= z }
 
-// DropSpare removes one of the files that wait for reuse, and reports whether it has. No record in such a file is needed.
-func (l *Log) DropSpare() bool {
+// RemoveSpareSegment removes one of the files that wait for reuse, and reports whether it has. No record in such a file is needed.
+func (l *Log) RemoveSpareSegment() bool {
 	if len(l.spares) == 0 || l.fs.Remove(l.path(l.spares[0])) != nil {
 		return false
 	}

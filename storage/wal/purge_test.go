@@ -75,7 +75,7 @@ func (l *heldLog) fillSegments(t *testing.T, count int) {
 // requireRestart checks that a new start finds the end of the log.
 func (l *heldLog) requireRestart(t *testing.T) {
 	t.Helper()
-	last := l.Last()
+	last := l.LastZxid()
 	require.NoError(t, l.Close())
 	_, recovered := mustOpen(t, l.files.FS, smallSegments())
 	require.Equal(t, last, recovered.Last)
@@ -86,12 +86,12 @@ func TestSegmentInUseWaitsForTheNextPurge(t *testing.T) {
 	before, all := l.files.list(t, segmentPrefix), content(t, l.Log)
 	l.files.names = before[1:2]
 	require.Equal(t, all, content(t, l.Log))
-	require.ErrorIs(t, l.TrimThrough(l.Last()), vfs.ErrInUse)
+	require.ErrorIs(t, l.TrimThrough(l.LastZxid()), vfs.ErrInUse)
 	require.Equal(t, before[1:], l.files.list(t, segmentPrefix), "the files must have no gap")
 	l.fillSegments(t, 1)
 
 	l.files.names = nil
-	require.NoError(t, l.TrimThrough(l.Last()))
+	require.NoError(t, l.TrimThrough(l.LastZxid()))
 	require.Len(t, l.files.list(t, segmentPrefix), 1)
 	l.requireRestart(t)
 }
@@ -99,28 +99,28 @@ func TestSegmentInUseWaitsForTheNextPurge(t *testing.T) {
 func TestRestartBeforeThePostponedPurge(t *testing.T) {
 	l := newHeldLog(t)
 	l.files.names = l.files.list(t, segmentPrefix)[1:2]
-	require.ErrorIs(t, l.TrimThrough(l.Last()), vfs.ErrInUse)
+	require.ErrorIs(t, l.TrimThrough(l.LastZxid()), vfs.ErrInUse)
 	l.requireRestart(t)
 }
 
 func TestOtherErrorOfAPurgeIsFinal(t *testing.T) {
 	l := newHeldLog(t)
 	l.files.names, l.files.err = l.files.list(t, segmentPrefix)[:1], syscall.EBUSY
-	require.ErrorIs(t, l.TrimThrough(l.Last()), syscall.EBUSY)
+	require.ErrorIs(t, l.TrimThrough(l.LastZxid()), syscall.EBUSY)
 	require.ErrorIs(t, l.Append(l.history.run(1, 10)), ErrFailed)
 }
 
 func TestSparesInUseAreNotRecycled(t *testing.T) {
 	l := newHeldLog(t)
-	require.NoError(t, l.TrimThrough(l.Last()))
-	require.NoError(t, l.prepare()) // one spare is already open when the reader comes
+	require.NoError(t, l.TrimThrough(l.LastZxid()))
+	require.NoError(t, l.prepareSpareSegment()) // one spare is already open when the reader comes
 	held := l.files.list(t, sparePrefix)
 	require.Len(t, held, 2)
 	l.files.names = held
 	l.fillSegments(t, 3)
 
 	l.files.names = nil
-	require.NoError(t, l.TrimThrough(l.Last()))
+	require.NoError(t, l.TrimThrough(l.LastZxid()))
 	require.NotSubset(t, l.files.list(t, sparePrefix), held)
 	l.requireRestart(t)
 }
@@ -129,21 +129,21 @@ func TestRebaseLeavesSegmentsInUse(t *testing.T) {
 	l := newHeldLog(t)
 	l.files.names = l.files.list(t, segmentPrefix)[:2]
 	base := l.segs[1]
-	require.NoError(t, l.Rebase(l.Last()+10, 7))
+	require.NoError(t, l.ResetTo(l.LastZxid()+10, 7))
 	require.Len(t, l.files.list(t, segmentPrefix), 3)
 
 	l.files.names = nil
-	require.NoError(t, l.Rebase(base.base, base.chain)) // this takes the name of an obsolete file
-	require.NoError(t, l.TrimThrough(l.Last()))
+	require.NoError(t, l.ResetTo(base.base, base.chain)) // this takes the name of an obsolete file
+	require.NoError(t, l.TrimThrough(l.LastZxid()))
 	require.Equal(t, []string{base.name}, l.files.list(t, segmentPrefix))
 	l.requireRestart(t)
 }
 
 func TestTruncationWithASpareInUseSurvivesAPowerCut(t *testing.T) {
 	l := newHeldLog(t)
-	last, kept := l.Last(), content(t, l.Log)
+	last, kept := l.LastZxid(), content(t, l.Log)
 	mustAppend(t, l.Log, l.history.run(1, 10))
-	require.NoError(t, l.prepare())
+	require.NoError(t, l.prepareSpareSegment())
 	l.files.names = l.files.list(t, sparePrefix)
 	require.NoError(t, l.TruncateAfter(last))
 

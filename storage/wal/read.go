@@ -11,7 +11,7 @@ import (
 // locate returns the segment with the record after z and keeps its file open until the caller calls release. It returns
 // nil if z is the last record.
 func (l *Log) locate(z zxid.Zxid) (s *segment, from, end int64, err error) {
-	s, from, end, err = l.reserve(z)
+	s, from, end, err = l.pinSegmentAfter(z)
 	if s == nil {
 		return nil, 0, 0, err
 	}
@@ -22,14 +22,14 @@ func (l *Log) locate(z zxid.Zxid) (s *segment, from, end int64, err error) {
 	return s, from, end, nil
 }
 
-// reserve is the part of locate that needs the lock. It counts the caller among the users of the segment that it returns.
-func (l *Log) reserve(z zxid.Zxid) (s *segment, from, end int64, err error) {
+// pinSegmentAfter is the part of locate that needs the lock. It counts the caller among the users of the segment that it returns.
+func (l *Log) pinSegmentAfter(z zxid.Zxid) (s *segment, from, end int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if base := l.segs[0].base; z < base {
 		return nil, 0, 0, fmt.Errorf("%w: %v, the log begins after %v", ErrTrimmed, z, base)
 	}
-	if !l.holds(z) {
+	if !l.contains(z) {
 		return nil, 0, 0, fmt.Errorf("%w: %v, the log ends with %v", ErrUnknown, z, l.last)
 	}
 	if z == l.last {
@@ -43,16 +43,16 @@ func (l *Log) reserve(z zxid.Zxid) (s *segment, from, end int64, err error) {
 	return s, s.seek(z), s.end, nil
 }
 
-// Continues reports whether the log has the record z, or begins at or after it. Comparing z with the last record is not enough: the log may
-// end in a later epoch that has branched off before z (rule compare-epochs-not-zxids).
-func (l *Log) Continues(z zxid.Zxid) bool {
+// ContinuesFrom reports whether the log has the record z, or begins at or after it. Comparing z with the last record is not
+// enough: the log may end in a later epoch that has branched off before z (rule compare-epochs-not-zxids).
+func (l *Log) ContinuesFrom(z zxid.Zxid) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return z < l.segs[0].base || l.holds(z)
+	return z < l.segs[0].base || l.contains(z)
 }
 
-// holds reports whether z is the base or a record of the log.
-func (l *Log) holds(z zxid.Zxid) bool {
+// contains reports whether z is the base or a record of the log.
+func (l *Log) contains(z zxid.Zxid) bool {
 	base := l.segs[0].base
 	if z <= base {
 		return z == base
@@ -101,7 +101,7 @@ func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 		})
 		l.release(s)
 		l.noteDamage(s, err)
-		invariant.Hold(err != nil || full || after > previous, "%s ends without the record after %v", s.name, previous)
+		invariant.Assert(err != nil || full || after > previous, "%s ends without the record after %v", s.name, previous)
 		if err != nil || full || len(dst)-start >= maxBytes {
 			return dst, err
 		}
@@ -121,7 +121,7 @@ func (l *Log) ForEach(after zxid.Zxid, fn func([]record.Record) error) error {
 			return true, fn(recs)
 		})
 		l.release(s)
-		invariant.Hold(err != nil || after > previous, "%s ends without the record after %v", s.name, previous)
+		invariant.Assert(err != nil || after > previous, "%s ends without the record after %v", s.name, previous)
 		if err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ type TornTail struct {
 	// Records is the number of records in the first frame that was removed; 0 if its header is invalid.
 	Records uint32
 	// Doubtful is set if the frame seems to have been written completely. Then the cause may be later damage by the
-	// disk, and not a crash. Even so, the lost records are newer than the last Seal.
+	// disk, and not a crash. Even so, the lost records are newer than the last WriteSeal.
 	Doubtful bool
 }
 
@@ -44,7 +44,7 @@ func Open(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 	}
 	rec, err := l.Repair()
 	if err != nil {
-		return nil, Recovered{}, l.abandon(err)
+		return nil, Recovered{}, l.closeWithError(err)
 	}
 	return l, rec, nil
 }
@@ -79,16 +79,16 @@ func Scan(fsys vfs.FS, o Options) (*Log, error) {
 	}
 	invalidated, err := l.openSegments(names)
 	if err != nil {
-		return nil, l.abandon(err)
+		return nil, l.closeWithError(err)
 	}
 	if len(l.segs) == 0 && !o.Create {
 		err := fmt.Errorf("%w: %s has no segment files, although this server has written its transaction log there",
 			ErrMissing, o.Dir)
-		return nil, l.abandon(err)
+		return nil, l.closeWithError(err)
 	}
 	scan := scanner{clean: o.Clean}
 	if err := scan.scanAll(l); err != nil {
-		return nil, l.abandon(err)
+		return nil, l.closeWithError(err)
 	}
 	l.last, l.chain, l.spans, l.committed = scan.last, scan.chain, scan.spans, scan.committed
 	l.landmarks = scan.landmarks
@@ -98,7 +98,7 @@ func Scan(fsys vfs.FS, o Options) (*Log, error) {
 
 // Repair is the second half of Open. After an error, Close the log.
 //
-// Repair removes the segments that a Rebase has invalidated; the caller of Rebase had a snapshot that replaces them. It
+// Repair removes the segments that a ResetTo has invalidated; the caller of ResetTo had a snapshot that replaces them. It
 // also removes a torn tail. No later frame marks that tail as durable, so the server has not acknowledged it.
 func (l *Log) Repair() (Recovered, error) {
 	scan, names := &l.unrepaired.scan, l.unrepaired.names
@@ -108,9 +108,9 @@ func (l *Log) Repair() (Recovered, error) {
 		}
 	}
 	for _, s := range l.segs {
-		err := l.hold(s)
+		err := l.acquire(s)
 		if err == nil {
-			err = s.f.Sync() // an operator may have copied the files without syncing them
+			err = s.f.Sync() // an operator may have copied the files without fsyncing them
 			l.release(s)
 		}
 		if err != nil {
@@ -120,42 +120,42 @@ func (l *Log) Repair() (Recovered, error) {
 	if err := l.dir.Sync(); err != nil {
 		return Recovered{}, err
 	}
-	if err := l.adoptSpares(names); err != nil {
+	if err := l.adoptSpareSegments(names); err != nil {
 		return Recovered{}, err
 	}
 	if len(l.segs) == 0 {
-		s, err := l.begin(header{cluster: l.o.ClusterID, generation: l.generation + 1})
+		s, err := l.beginSegment(header{cluster: l.o.ClusterID, generation: l.generation + 1})
 		if err == nil {
-			err = l.install(s)
+			err = l.installSegment(s)
 		}
 		if err != nil {
 			return Recovered{}, err
 		}
 		l.segs = []*segment{s}
-	} else if err := l.hold(l.active()); err != nil {
+	} else if err := l.acquire(l.active()); err != nil {
 		return Recovered{}, err
 	}
 	if scan.maybeTorn {
 		// After a failed fsync before the crash, the page cache may have valid data that will never
 		// reach the disk (rule failed-sync-is-final). So copy the segment to a new file.
-		fresh, chain, err := l.rebuild(l.active(), scan.last)
+		fresh, chain, err := l.copySegmentThrough(l.active(), scan.last)
 		if err != nil {
 			return Recovered{}, err
 		}
-		invariant.Hold(chain == scan.chain, "copying changed the chain from %016x to %016x", scan.chain, chain)
+		invariant.Assert(chain == scan.chain, "copying changed the chain from %016x to %016x", scan.chain, chain)
 		l.release(l.active()) // on Windows, some file systems cannot replace an open file
-		if err := l.install(fresh); err != nil {
+		if err := l.installSegment(fresh); err != nil {
 			return Recovered{}, err
 		}
 		l.segs[len(l.segs)-1], scan.seals = fresh, 0
 	}
-	l.noFileIdentity = vfs.Unlinked(l.active().f, l.path(l.active().name))
+	l.noFileIdentity = vfs.IsUnlinked(l.active().f, l.path(l.active().name))
 	l.durable = l.active().end
 	// Write each of the trailing seals again, because an old seal that remained beyond the new end would look like a
 	// torn tail.
 	for range scan.seals {
 		l.sealed = false
-		if err := l.Seal(); err != nil {
+		if err := l.WriteSeal(); err != nil {
 			return Recovered{}, err
 		}
 	}
@@ -163,7 +163,7 @@ func (l *Log) Repair() (Recovered, error) {
 	return Recovered{Last: l.last, Rewritten: scan.maybeTorn, Torn: scan.torn}, nil
 }
 
-// openSegments reads the header of every segment. It returns the ones that a Rebase invalidated, and puts
+// openSegments reads the header of every segment. It returns the ones that a ResetTo invalidated, and puts
 // the others into l.segs.
 func (l *Log) openSegments(names []string) (invalidated []*segment, err error) {
 	for _, name := range names {
@@ -214,10 +214,10 @@ func (l *Log) openSegment(name string, base zxid.Zxid) (*segment, error) {
 	return &segment{header: h, name: name, end: segmentHeader}, nil
 }
 
-// adoptSpares keeps the reusable files of earlier runs and removes the others. New segments get higher generations than
+// adoptSpareSegments keeps the reusable files of earlier runs and removes the others. New segments get higher generations than
 // the spares, so that the old frames in a reused file are recognized as stale. A spare is a retired segment or one that
 // was never installed, so no record in it is needed.
-func (l *Log) adoptSpares(names []string) error {
+func (l *Log) adoptSpareSegments(names []string) error {
 	for _, name := range names {
 		digits, ok := strings.CutPrefix(name, sparePrefix)
 		if !ok {
@@ -246,8 +246,8 @@ func (l *Log) adoptSpares(names []string) error {
 	return nil
 }
 
-// abandon closes all files and returns err.
-func (l *Log) abandon(err error) error {
+// closeWithError closes all files and returns err.
+func (l *Log) closeWithError(err error) error {
 	for _, s := range l.segs {
 		if s.f != nil {
 			l.release(s)

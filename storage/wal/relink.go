@@ -7,10 +7,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// Unlinked reports whether the active segment's file was deleted or replaced, so that further records would be lost
-// with the process. Call it before every change that will be acknowledged, and call Relink if it returns true
+// IsActiveSegmentUnlinked reports whether the active segment's file was deleted or replaced, so that further records would be lost
+// with the process. Call it before every change that will be acknowledged, and call RecreateActiveSegment if it returns true
 // (rule write-only-to-named-files).
-func (l *Log) Unlinked() bool {
+func (l *Log) IsActiveSegmentUnlinked() bool {
 	if l.failed != nil || l.noFileIdentity {
 		return false
 	}
@@ -19,18 +19,18 @@ func (l *Log) Unlinked() bool {
 		l.activePath.name = active.name
 		l.activePath.path = l.path(active.name)
 	}
-	return vfs.Unlinked(active.f, l.activePath.path)
+	return vfs.IsUnlinked(active.f, l.activePath.path)
 }
 
-// NoteCutShort reports whether the active segment's file has become shorter, and notes that as damage. Further writes
+// DetectTruncation reports whether the active segment's file has become shorter, and notes that as damage. Further writes
 // would succeed, but a restarted server could not read them. Call it before every change that will be acknowledged, and
-// call LeaveDamage if it returns true.
-func (l *Log) NoteCutShort() bool {
+// call RollIfDamaged if it returns true.
+func (l *Log) DetectTruncation() bool {
 	if l.failed != nil {
 		return false
 	}
 	active := l.active()
-	size, due := vfs.SizeIfDue(active.f)
+	size, due := vfs.SizeIfCheckDue(active.f)
 	if !due {
 		return active.cutShort
 	}
@@ -42,9 +42,9 @@ func (l *Log) NoteCutShort() bool {
 	return active.cutShort
 }
 
-// NoteDeleted checks that the files of all segments before the active one still exist. It notes each missing file as
+// DetectDeletedSegments checks that the files of all segments before the active one still exist. It notes each missing file as
 // damage, which Damage then reports.
-func (l *Log) NoteDeleted() {
+func (l *Log) DetectDeletedSegments() {
 	l.mu.Lock()
 	older := slices.Clone(l.segs[:len(l.segs)-1])
 	l.mu.Unlock()
@@ -62,36 +62,36 @@ func (l *Log) NoteDeleted() {
 }
 
 func (l *Log) isUnlinked(f vfs.File, name string) bool {
-	return !l.noFileIdentity && vfs.Unlinked(f, l.path(name))
+	return !l.noFileIdentity && vfs.IsUnlinked(f, l.path(name))
 }
 
 func errUnlinked(name string) error {
 	return fmt.Errorf("%s was deleted or replaced while this server had it open", name)
 }
 
-// Relink copies the active segment, which is still open, to a new file that gets the segment's name, and creates the
+// RecreateActiveSegment copies the active segment, which is still open, to a new file that gets the segment's name, and creates the
 // log's directory if that is missing. The segment counts as damaged, because older segments may have been deleted too,
 // and only a snapshot can replace them. As with Append, the log stays usable if the disk is full.
 //
-// Relink replaces any file that now has the segment's name, so the caller must first check that IsSupplanted returns
+// Relink replaces any file that now has the segment's name, so the caller must first check that WasReplacedOnDisk returns
 // false.
-func (l *Log) Relink() error {
+func (l *Log) RecreateActiveSegment() error {
 	old := l.active()
 	l.noteDamage(old, errUnlinked(old.name))
 	if err := l.reopenDir(); err != nil {
 		return fmt.Errorf("%w, and its directory cannot be used: %w", errUnlinked(old.name), err)
 	}
-	if err := l.prepare(); err != nil {
+	if err := l.prepareSpareSegment(); err != nil {
 		return err
 	}
-	fresh, _, err := l.rebuild(old, l.last)
-	if vfs.Lacks(err) {
+	fresh, _, err := l.copySegmentThrough(old, l.last)
+	if vfs.IsExhausted(err) {
 		return err
 	}
 	if err != nil {
 		return l.rotate() // the old segment cannot be copied, because its content is damaged too
 	}
-	if err := l.install(fresh); err != nil {
+	if err := l.installSegment(fresh); err != nil {
 		return l.fail("replace "+old.name, err)
 	}
 	fresh.damage = errUnlinked(old.name)

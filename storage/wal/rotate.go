@@ -10,17 +10,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// Headroom prepares the next segment once the active one is half full. If the disk is full, it
+// PreallocateNextSegment prepares the next segment once the active one is half full. If the disk is full, it
 // fails long before a write would (rule foresee-a-full-disk); the server then steps down and may
 // call it again later. Call it after each Sync; it is cheap if there is nothing to do.
-func (l *Log) Headroom() error {
+func (l *Log) PreallocateNextSegment() error {
 	if l.failed != nil {
 		return l.failed
 	}
 	if l.active().end < l.o.SegmentBytes/2 || l.next.f != nil {
 		return nil
 	}
-	return l.prepare()
+	return l.prepareSpareSegment()
 }
 
 // spare is the file of the next segment.
@@ -29,9 +29,9 @@ type spare struct {
 	f    vfs.File
 }
 
-// prepare opens a spare file, and creates it if there is none. Only this step of a change needs disk space
+// prepareSpareSegment opens a spare file, and creates it if there is none. Only this step of a change needs disk space
 // and a file descriptor. If it fails, nothing has changed yet, and the caller may try again later.
-func (l *Log) prepare() error {
+func (l *Log) prepareSpareSegment() error {
 	if err := l.dropUnlinkedSpare(); err != nil || l.next.f != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (l *Log) prepare() error {
 		name := l.spares[n-1]
 		f, err := l.fs.OpenWrite(l.path(name))
 		if errors.Is(err, vfs.ErrInUse) {
-			l.giveUpSpare(name)
+			l.abandonSpareSegment(name)
 		} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("prepare the next log segment: %w", err)
 		}
@@ -72,9 +72,9 @@ func (l *Log) createSpare() (spare, error) {
 	return spare{name, f}, nil
 }
 
-// begin turns a spare file into a segment. The segment becomes part of the log only when Log.install is called.
-func (l *Log) begin(h header) (*segment, error) {
-	if err := l.prepare(); err != nil {
+// beginSegment turns a spare file into a segment. The segment becomes part of the log only when Log.installSegment is called.
+func (l *Log) beginSegment(h header) (*segment, error) {
+	if err := l.prepareSpareSegment(); err != nil {
 		return nil, err
 	}
 	next := l.next
@@ -88,13 +88,13 @@ func (l *Log) begin(h header) (*segment, error) {
 	return &segment{header: h, name: next.name, f: next.f, end: segmentHeader, users: 1}, nil
 }
 
-// install makes a segment durable, and then atomically part of the log. If the log has a segment with the same base, s
-// replaces it. The directory is synced before any record in the segment can be acknowledged
+// installSegment makes a segment durable, and then atomically part of the log. If the log has a segment with the same base, s
+// replaces it. The directory is fsynced before any record in the segment can be acknowledged
 // (rule durable-before-heard). If install fails, it closes the segment's file.
 //
 // Replacing a segment loses nothing: the old segment either has no records (rotate), or was copied into s (rebuild), or
-// is being discarded by TruncateAfter or Rebase.
-func (l *Log) install(s *segment) error {
+// is being discarded by TruncateAfter or ResetTo.
+func (l *Log) installSegment(s *segment) error {
 	err := s.f.Sync()
 	if err == nil {
 		err = l.renameSpare(s)
@@ -121,13 +121,13 @@ func withoutSpareName(err error) error {
 
 // rotate begins a new active segment.
 func (l *Log) rotate() error {
-	if err := l.prepare(); err != nil {
+	if err := l.prepareSpareSegment(); err != nil {
 		return err // nothing was written, so the log stays usable
 	}
-	if err := l.syncFrames(); err != nil {
+	if err := l.fsyncFrames(); err != nil {
 		return err
 	}
-	s, err := l.begin(header{
+	s, err := l.beginSegment(header{
 		cluster:    l.o.ClusterID,
 		generation: l.generation + 1,
 		floor:      l.floor,
@@ -135,7 +135,7 @@ func (l *Log) rotate() error {
 		chain:      l.chain,
 	})
 	if err == nil {
-		err = l.install(s)
+		err = l.installSegment(s)
 	}
 	if err != nil {
 		return l.fail("begin a log segment", err)
@@ -152,9 +152,9 @@ func (l *Log) rotate() error {
 	return nil
 }
 
-// retire removes the file of a segment that is no longer part of the log, or keeps it for reuse if
-// it has no readers. The caller syncs the directory. TruncateAfter, Rebase and TrimThrough say why its records are not needed.
-func (l *Log) retire(s *segment) error {
+// removeOrRecycle removes the file of a segment that is no longer part of the log, or keeps it for reuse if
+// it has no readers. The caller fsyncs the directory. TruncateAfter, ResetTo and TrimThrough say why its records are not needed.
+func (l *Log) removeOrRecycle(s *segment) error {
 	size, err := l.fs.Stat(l.path(s.name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -71,7 +71,7 @@ type salvager struct {
 	name   string
 	fn     func(record.Record) error
 	last   zxid.Zxid
-	blocks unpacker
+	blocks decompressor
 	damage *CorruptError // the first damage found in the segment
 }
 
@@ -86,7 +86,7 @@ func (s *salvager) read(f vfs.File, floor uint64) error {
 	if err != nil {
 		return err
 	}
-	w := &window{f: f, limit: size}
+	w := &bufferedReader{f: f, limit: size}
 	h, err := readHeader(f)
 	switch {
 	case formats.IsUnknown(err):
@@ -103,7 +103,7 @@ func (s *salvager) read(f vfs.File, floor uint64) error {
 		h.generation = binary.LittleEndian.Uint64(first[8:])
 	}
 	if h.generation < floor {
-		return nil // a Rebase has invalidated this segment
+		return nil // a ResetTo has invalidated this segment
 	}
 	for off := int64(segmentHeader); off >= 0; {
 		off, err = s.frame(w, off, h)
@@ -113,7 +113,7 @@ func (s *salvager) read(f vfs.File, floor uint64) error {
 
 // frame reads the first frame at or after the given offset. It returns the offset at which to continue, or -1 at the
 // end.
-func (s *salvager) frame(w *window, off int64, segment header) (next int64, err error) {
+func (s *salvager) frame(w *bufferedReader, off int64, segment header) (next int64, err error) {
 	at, err := nextFrame(w, off, segment)
 	if err != nil || at < 0 {
 		return -1, err
@@ -151,7 +151,7 @@ func (s *salvager) frame(w *window, off int64, segment header) (next int64, err 
 
 func (s *salvager) decode(body []byte, h frame) (records []record.Record, err error) {
 	if h.packed {
-		if body, err = s.blocks.unpack(body); err != nil {
+		if body, err = s.blocks.decompress(body); err != nil {
 			return nil, err
 		}
 	}
@@ -163,7 +163,7 @@ func (s *salvager) decode(body []byte, h frame) (records []record.Record, err er
 
 // nextFrame returns the offset of this segment's first frame, valid or not, at or after the given offset. It returns -1
 // if there is none.
-func nextFrame(w *window, off int64, s header) (int64, error) {
+func nextFrame(w *bufferedReader, off int64, s header) (int64, error) {
 	var needle [12]byte
 	binary.LittleEndian.PutUint32(needle[:], frameMagic)
 	binary.LittleEndian.PutUint64(needle[4:], s.generation)

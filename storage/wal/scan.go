@@ -21,8 +21,8 @@ type scanner struct {
 	chain     uint64
 	spans     []record.Span
 	recs      []record.Record // reused
-	blocks    unpacker
-	landmarks landmarks
+	blocks    decompressor
+	landmarks knownPositions
 	committed zxid.Zxid
 
 	count     uint32    // the number of records in the frame that is being read
@@ -48,7 +48,7 @@ func (sc *scanner) scanAll(l *Log) error {
 	}
 	for i, s := range l.segs {
 		sc.landmarks.add(Position{s.base, s.header.chain})
-		err := l.hold(s)
+		err := l.acquire(s)
 		if err == nil {
 			err = sc.scanSegment(s, l.segs[i+1:])
 			l.release(s)
@@ -65,7 +65,7 @@ func (sc *scanner) scanSegment(s *segment, later []*segment) error {
 	if err != nil {
 		return err
 	}
-	w := &window{f: s.f, limit: size}
+	w := &bufferedReader{f: s.f, limit: size}
 	knownDurable, st, err := sc.scanFrames(s, w)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", s.name, err)
@@ -87,7 +87,7 @@ func (sc *scanner) scanSegment(s *segment, later []*segment) error {
 
 // scanFrames reads the valid frames of a segment in order. knownDurable is the highest offset that
 // they report as durable.
-func (sc *scanner) scanFrames(s *segment, w *window) (knownDurable int64, st scanEnd, err error) {
+func (sc *scanner) scanFrames(s *segment, w *bufferedReader) (knownDurable int64, st scanEnd, err error) {
 	off := int64(segmentHeader)
 	sc.seals = 0
 	for {
@@ -112,7 +112,7 @@ func (sc *scanner) scanFrames(s *segment, w *window) (knownDurable int64, st sca
 			return 0, scanEnd{}, err
 		}
 		if h.packed {
-			if body, err = sc.blocks.unpack(body); err != nil {
+			if body, err = sc.blocks.decompress(body); err != nil {
 				return knownDurable, scanEnd{off, err.Error(), h.length}, nil
 			}
 		}
@@ -124,7 +124,7 @@ func (sc *scanner) scanFrames(s *segment, w *window) (knownDurable int64, st sca
 			sc.seals = 1 + min(sc.seals, max(off-knownDurable, 0)/frameHeader)
 		} else {
 			sc.seals = 0
-			s.noteFrame(indexEntry{sc.recs[0].Zxid, off}, int64(frameHeader+len(body)))
+			s.indexFrame(indexEntry{sc.recs[0].Zxid, off}, int64(frameHeader+len(body)))
 		}
 		sc.committed = max(sc.committed, h.committed)
 		off += frameHeader + h.length
@@ -161,8 +161,8 @@ func (sc *scanner) addFrame(body []byte, count uint32) error {
 
 // checkEnd decides how the newest segment ends: normally, with a torn tail, or with corruption
 // (rule damage-is-not-a-torn-tail).
-func (sc *scanner) checkEnd(s *segment, w *window, st scanEnd) error {
-	hasFrames, durable, err := search(w, st.off, s.header)
+func (sc *scanner) checkEnd(s *segment, w *bufferedReader, st scanEnd) error {
+	hasFrames, durable, err := findLaterFrames(w, st.off, s.header)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", s.name, err)
 	}
@@ -182,9 +182,9 @@ func (sc *scanner) checkEnd(s *segment, w *window, st scanEnd) error {
 	return nil
 }
 
-// search looks for frames of the segment's generation at or after the given offset. It reports whether there are any,
+// findLaterFrames looks for frames of the segment's generation at or after the given offset. It reports whether there are any,
 // valid or not, and the highest offset that the valid frames report as durable.
-func search(w *window, off int64, s header) (hasFrames bool, durable int64, err error) {
+func findLaterFrames(w *bufferedReader, off int64, s header) (hasFrames bool, durable int64, err error) {
 	var needle [12]byte
 	binary.LittleEndian.PutUint32(needle[:], frameMagic)
 	binary.LittleEndian.PutUint64(needle[4:], s.generation)
@@ -231,7 +231,7 @@ func findFrame(b []byte, needle [12]byte) int {
 }
 
 // fullyWritten reports whether every sector of the frame at st seems to have been written.
-func fullyWritten(w *window, st scanEnd) (bool, error) {
+func fullyWritten(w *bufferedReader, st scanEnd) (bool, error) {
 	if st.length < 0 {
 		return false, nil
 	}

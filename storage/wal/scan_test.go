@@ -53,7 +53,7 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 	}
 	tests := []struct {
 		name      string
-		synced    int  // how many of the four frames are synced
+		synced    int  // how many of the four frames are fsynced
 		seal      bool // there is a seal after the fourth frame
 		afterSeal bool // there is a fifth frame after the seal
 		clean     bool
@@ -99,7 +99,7 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 			}
 		}
 		if tt.seal {
-			require.NoError(t, l.Seal())
+			require.NoError(t, l.WriteSeal())
 		}
 		if tt.afterSeal {
 			require.NoError(t, l.Append(afterSeal))
@@ -193,7 +193,7 @@ func TestOldContentIsIgnored(t *testing.T) {
 	end := l.active().end
 	l.encode(l.active(), recs[2:], 0)
 	binary.LittleEndian.PutUint64(l.buf[8:], l.active().generation-1)
-	binary.LittleEndian.PutUint32(l.buf[4:], frameSum(l.buf, end))
+	binary.LittleEndian.PutUint32(l.buf[4:], frameChecksum(l.buf, end))
 	patch(t, fsys, dir+"/"+segmentName(0), end, l.buf)
 	_, rec := mustOpen(t, fsys, smallSegments())
 	if rec.Last != recs[1].Zxid || rec.Torn != nil {
@@ -214,7 +214,7 @@ func FuzzOpen(f *testing.F) {
 	seed, err := vfs.ReadFile(mem, dir+"/"+segmentName(0), 1<<20)
 	require.NoError(f, err)
 	f.Add(seed[segmentHeader:l.active().end])
-	require.NoError(f, errors.Join(l.Append(h.noisy(9, 80, 20)), l.Append(h.noisy(9, 80, 80)), l.Seal()))
+	require.NoError(f, errors.Join(l.Append(h.noisy(9, 80, 20)), l.Append(h.noisy(9, 80, 80)), l.WriteSeal()))
 	seed, err = vfs.ReadFile(mem, dir+"/"+segmentName(0), 1<<20)
 	require.NoError(f, err)
 	f.Add(seed[segmentHeader:l.active().end])

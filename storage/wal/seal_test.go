@@ -15,8 +15,8 @@ func TestLazySealSurvivesTheProcess(t *testing.T) {
 		l, _ := mustOpen(t, fsys, smallSegments())
 		var h history
 		mustAppend(t, l, h.run(1, 100))
-		l.NoteCommitted(h.last)
-		require.NoError(t, l.SealLazily())
+		l.SetCommitted(h.last)
+		require.NoError(t, l.SealWithoutFsync())
 		fsys.Kill()
 		if damaged {
 			require.NoError(t, fsys.Corrupt(l.path(l.active().name), segmentHeader+frameHeader+50))
@@ -44,9 +44,9 @@ func TestOnlyRecordsNeedASync(t *testing.T) {
 		require.NoError(t, l.Append(h.run(1, 10)))
 		require.NoError(t, l.Sync())
 		require.Equal(t, 1, syncs)
-		require.NoError(t, l.SealLazily())
-		l.NoteCommitted(h.last) // as on a leader whose followers are far away
-		require.NoError(t, l.SealLazily())
+		require.NoError(t, l.SealWithoutFsync())
+		l.SetCommitted(h.last) // as on a leader whose followers are far away
+		require.NoError(t, l.SealWithoutFsync())
 		require.NoError(t, l.Sync())
 		require.Equal(t, 1, syncs)
 	}
@@ -61,8 +61,8 @@ func TestCleanShutdownAfterLazySeals(t *testing.T) {
 		records := h.run(1+int(seed%3), 100)
 		mustAppend(t, l, records)
 		for _, r := range records {
-			l.NoteCommitted(r.Zxid)
-			require.NoError(t, l.SealLazily())
+			l.SetCommitted(r.Zxid)
+			require.NoError(t, l.SealWithoutFsync())
 		}
 		require.NoError(t, l.Close())
 		o.Clean = true
@@ -82,8 +82,8 @@ func TestLazySealsNeedNoCopyAfterAKill(t *testing.T) {
 		records := h.run(1+int(seed%5), 100)
 		mustAppend(t, l, records)
 		for _, r := range records {
-			l.NoteCommitted(r.Zxid)
-			require.NoError(t, l.SealLazily())
+			l.SetCommitted(r.Zxid)
+			require.NoError(t, l.SealWithoutFsync())
 		}
 		size := l.Bytes()
 		fsys.Kill()

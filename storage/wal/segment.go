@@ -33,7 +33,7 @@ var (
 type header struct {
 	cluster    [16]byte
 	generation uint64
-	floor      uint64    // segments with a lower generation are invalid, see Rebase
+	floor      uint64    // segments with a lower generation are invalid, see ResetTo
 	base       zxid.Zxid // the record before the first one
 	chain      uint64    // the hash of all records up to base
 }
@@ -91,14 +91,14 @@ type segment struct {
 	bytesBefore    []int64 // for each entry of the index, the total size of the earlier frames
 	frameBytes     int64   // total size of all frames
 
-	// For NoteCutShort:
+	// For DetectTruncation:
 	size     int64 // the largest size that the file was seen to have
 	cutShort bool
 }
 
-// hold keeps the file of s open until the caller calls release. Segments are open only while they are in use, so the
+// acquire keeps the file of s open until the caller calls release. Segments are open only while they are in use, so the
 // number of open files does not grow with the log.
-func (l *Log) hold(s *segment) error {
+func (l *Log) acquire(s *segment) error {
 	l.mu.Lock()
 	s.users++
 	l.mu.Unlock()
@@ -163,9 +163,9 @@ func (l *Log) release(s *segment) {
 
 func segmentName(base zxid.Zxid) string { return vfs.NumberedName(segmentPrefix, uint64(base)) }
 
-// noteFrame extends the index. size is the length of the frame's header and uncompressed records, which determines a
+// indexFrame extends the index. size is the length of the frame's header and uncompressed records, which determines a
 // reader's work. The compressed size on disk can be far smaller.
-func (s *segment) noteFrame(m indexEntry, size int64) {
+func (s *segment) indexFrame(m indexEntry, size int64) {
 	if len(s.index) == 0 || s.unindexedBytes >= indexEvery {
 		s.index, s.unindexedBytes = append(s.index, m), 0
 		s.bytesBefore = append(s.bytesBefore, s.frameBytes)
@@ -191,7 +191,7 @@ func (s *segment) cursor(from, end int64) *cursor {
 
 // move makes c read a part of s. It keeps its buffers, but not their content.
 func (c *cursor) move(s *segment, from, end int64) {
-	c.w, c.segment, c.off = window{f: s.f, limit: end, buf: c.w.buf[:0]}, s.header, from
+	c.w, c.segment, c.off = bufferedReader{f: s.f, limit: end, buf: c.w.buf[:0]}, s.header, from
 }
 
 // walk calls fn for the cursor's records that follow the given zxid, frame by frame, until fn returns false. Records

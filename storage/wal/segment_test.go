@@ -31,15 +31,15 @@ func TestNoFileOperationHoldsTheLock(t *testing.T) {
 	mustAppend(t, l, recs)
 	opened = 0
 	content(t, l)
-	for position, read := l.Check(Place{}, 1000); read > 0; {
-		position, read = l.Check(position, 1000)
+	for position, read := l.Scrub(ScrubPosition{}, 1000); read > 0; {
+		position, read = l.Scrub(position, 1000)
 	}
 	if opened < 2 {
 		t.Fatalf("the readers opened %d files, want those of the full segments", opened)
 	}
 	require.NoError(t, l.TruncateAfter(recs[60].Zxid))
 	require.NoError(t, l.TrimThrough(recs[30].Zxid))
-	require.NoError(t, l.Rebase(h.last, h.chain))
+	require.NoError(t, l.ResetTo(h.last, h.chain))
 	require.NoError(t, l.Close())
 }
 

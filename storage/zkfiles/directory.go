@@ -32,8 +32,8 @@ var ErrDamaged = errors.New("damaged")
 // ErrMissing is returned if the files show that a log is missing.
 var ErrMissing = errors.New("transactions may be missing")
 
-// atByte adds the position in a file to an error, and what to do about damage.
-func atByte(path string, at int64, err error) error {
+// errorAtOffset adds the position in a file to an error, and what to do about damage.
+func errorAtOffset(path string, at int64, err error) error {
 	if errors.Is(err, ErrDamaged) {
 		return fmt.Errorf("%s, byte %d: %w; use the directory of another server of the ensemble", path, at, err)
 	}
@@ -80,7 +80,7 @@ func FindOn(fsys vfs.FS, data, logs string) (*Directory, error) {
 		if _, err := fsys.Stat(filepath.Join(folder, "version-2")); !errors.Is(err, fs.ErrNotExist) {
 			folder = filepath.Join(folder, "version-2")
 		}
-		if len(listed) > 0 && Same(listed[0], folder) {
+		if len(listed) > 0 && SameDirectory(listed[0], folder) {
 			continue
 		}
 		if err := directory.list(folder); err != nil {
@@ -106,8 +106,8 @@ func (d *Directory) FirstSnapshot() (zxid int64, ok bool) {
 	return zxid, len(d.logs) == 0 || d.logs[0].zxid > zxid
 }
 
-// Same reports whether two paths name one directory, which need not exist.
-func Same(a, b string) bool {
+// SameDirectory reports whether two paths name one directory, which need not exist.
+func SameDirectory(a, b string) bool {
 	infoA, errA := os.Stat(a)
 	infoB, errB := os.Stat(b)
 	if errA == nil && errB == nil {
@@ -140,18 +140,18 @@ func (d *Directory) list(folder string) error {
 		case err != nil:
 		case kind == "snapshot":
 			d.snapshots = append(d.snapshots, f)
-		case kind == "log" && !IsBlock(d.fs, f.path):
+		case kind == "log" && !IsFenceDirectory(d.fs, f.path):
 			d.logs = append(d.logs, f)
 		}
 	}
 	return nil
 }
 
-// Found describes what was read.
-type Found struct {
+// LoadSummary describes what was read.
+type LoadSummary struct {
 	Snapshot string   // the snapshot's path; "" if the logs begin with the first transaction of all
 	Zxid     int64    // the last transaction
-	End      End      // where the logs end
+	End      LogEnd   // where the logs end
 	Sessions int      // how many sessions have not ended
 	Skipped  []string // what was skipped, and why
 	// LostACLs are the znodes whose access list is neither in the snapshot nor in a log.
@@ -161,16 +161,16 @@ type Found struct {
 }
 
 // CheckACLs returns an error if there are LostACLs.
-func (f *Found) CheckACLs() error {
+func (f *LoadSummary) CheckACLs() error {
 	if len(f.LostACLs) == 0 {
 		return nil
 	}
 	return fmt.Errorf("the ACLs of znodes are neither in %s nor in the log: %s; use the directory of another server, "+
-		"or delete these znodes in ZooKeeper", f.Snapshot, Sample(f.LostACLs))
+		"or delete these znodes in ZooKeeper", f.Snapshot, DescribeFirstPaths(f.LostACLs))
 }
 
-// Sample names the first few znodes of a list.
-func Sample(paths []string) string {
+// DescribeFirstPaths names the first few znodes of a list.
+func DescribeFirstPaths(paths []string) string {
 	const listedMax = 10
 	if len(paths) <= listedMax {
 		return strings.Join(paths, ", ")
@@ -180,16 +180,16 @@ func Sample(paths []string) string {
 
 // Check reads all files, and finds out what Read will use. It returns an error if they are damaged, or if transactions
 // are missing that must have existed.
-func (d *Directory) Check() (Found, error) {
+func (d *Directory) Check() (LoadSummary, error) {
 	return d.Load(func() zookeeper.Receiver { return Discard{} })
 }
 
 // Load passes the newest intact snapshot and all later transactions to a Receiver, which it gets from the given
 // function. If a snapshot turns out to be damaged, Load asks for a new Receiver, and starts over with an older
 // snapshot.
-func (d *Directory) Load(begin func() zookeeper.Receiver) (Found, error) {
-	var found Found
-	tracker, err := d.choose(&found, begin)
+func (d *Directory) Load(begin func() zookeeper.Receiver) (LoadSummary, error) {
+	var found LoadSummary
+	tracker, err := d.readNewestIntactSnapshot(&found, begin)
 	if err == nil {
 		err = tracker.Copied(found.start)
 	}
@@ -211,11 +211,11 @@ func (d *Directory) Load(begin func() zookeeper.Receiver) (Found, error) {
 	return found, nil
 }
 
-// choose reads the newest intact snapshot. If there are no snapshots, the logs must begin with the first transaction of
+// readNewestIntactSnapshot reads the newest intact snapshot. If there are no snapshots, the logs must begin with the first transaction of
 // all, unless Incomplete is set.
-func (d *Directory) choose(found *Found, begin func() zookeeper.Receiver) (*trackingReceiver, error) {
+func (d *Directory) readNewestIntactSnapshot(found *LoadSummary, begin func() zookeeper.Receiver) (*trackingReceiver, error) {
 	if len(d.snapshots) == 0 {
-		if !beginsWithFirst(d.logs[0]) && !d.Incomplete {
+		if !beginsWithFirstTransaction(d.logs[0]) && !d.Incomplete {
 			return nil, fmt.Errorf("%w: there is no snapshot before %s; name the dataDir, which contains the snapshots",
 				ErrMissing, d.logs[0].path)
 		}
@@ -235,12 +235,12 @@ func (d *Directory) choose(found *Found, begin func() zookeeper.Receiver) (*trac
 	return nil, fmt.Errorf("all snapshots are damaged: %w", errors.Join(damage...))
 }
 
-// beginsWithFirst reports whether a log begins with the first transaction of all: 1 on a standalone server, and otherwise the
+// beginsWithFirstTransaction reports whether a log begins with the first transaction of all: 1 on a standalone server, and otherwise the
 // first one of epoch 1.
-func beginsWithFirst(log file) bool { return log.zxid == 1 || log.zxid == 1<<32+1 }
+func beginsWithFirstTransaction(log file) bool { return log.zxid == 1 || log.zxid == 1<<32+1 }
 
 // Read passes what Check has found to a Receiver: the snapshot and all later transactions.
-func (d *Directory) Read(found *Found, to zookeeper.Receiver) error {
+func (d *Directory) Read(found *LoadSummary, to zookeeper.Receiver) error {
 	if found.Snapshot != "" {
 		if err := d.readSnapshot(found.Snapshot, to); err != nil {
 			return err
@@ -249,21 +249,21 @@ func (d *Directory) Read(found *Found, to zookeeper.Receiver) error {
 	if err := to.Copied(found.start); err != nil {
 		return err
 	}
-	return d.replay(found.start, to, &Found{})
+	return d.replay(found.start, to, &LoadSummary{})
 }
 
 // Replay passes all transactions that follow the given zxid to a Receiver.
-func (d *Directory) Replay(after int64, to zookeeper.Receiver) (Found, error) {
-	var found Found
+func (d *Directory) Replay(after int64, to zookeeper.Receiver) (LoadSummary, error) {
+	var found LoadSummary
 	err := d.replay(after, to, &found)
 	return found, err
 }
 
-func (d *Directory) replay(after int64, to zookeeper.Receiver, found *Found) error {
+func (d *Directory) replay(after int64, to zookeeper.Receiver, found *LoadSummary) error {
 	last, highestLogged := after, int64(0)
 	for _, f := range d.logsFrom(after + 1) {
 		highestLogged = max(highestLogged, f.zxid-1)
-		found.End = End{Log: filepath.Base(f.path), Offset: headerBytes}
+		found.End = LogEnd{Log: filepath.Base(f.path), Offset: headerBytes}
 		torn, err := d.readLog(f.path, func(l *logReader, zxid int64, entry []byte) error {
 			found.End.Offset = l.afterEntry()
 			highestLogged = max(highestLogged, zxid)

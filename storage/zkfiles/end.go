@@ -16,24 +16,24 @@ import (
 // LogName returns the name of the log that begins with the given transaction.
 func LogName(first int64) string { return fmt.Sprintf("log.%x", uint64(first)) }
 
-// End is where ZooKeeper's logs end. A ZooKeeper that still runs puts its next transaction there,
-// or into a new log with the name NextLog.
-type End struct {
+// LogEnd is where ZooKeeper's logs end. A ZooKeeper that still runs puts its next transaction there,
+// or into a new log with the name NextLogName.
+type LogEnd struct {
 	Zxid   int64  `json:"zxid"`   // the next transaction follows this one
 	Log    string `json:"log"`    // the name of the newest log; "" if there is none
 	Offset int64  `json:"offset"` // the position after its last whole transaction
 }
 
-// NextLog returns the name that ZooKeeper gives to a log that it begins now.
-func (e End) NextLog() string { return LogName(e.Zxid + 1) }
+// NextLogName returns the name that ZooKeeper gives to a log that it begins now.
+func (e LogEnd) NextLogName() string { return LogName(e.Zxid + 1) }
 
 // Advance passes the transactions that the logs in a folder have after e to a function, and returns
 // their new end. What it cannot read counts as not written. It opens the files for each call,
 // because a network file system shows the writes of other machines only then.
-func (e End) Advance(folder string, each func(*zookeeper.Transaction)) End {
-	e = e.readOn(folder, each)
+func (e LogEnd) Advance(folder string, each func(*zookeeper.Transaction)) LogEnd {
+	e = e.readRestOfLog(folder, each)
 	for {
-		next := End{Zxid: e.Zxid, Log: e.NextLog(), Offset: headerBytes}.readOn(folder, each)
+		next := LogEnd{Zxid: e.Zxid, Log: e.NextLogName(), Offset: headerBytes}.readRestOfLog(folder, each)
 		if next.Zxid <= e.Zxid {
 			return e
 		}
@@ -41,9 +41,9 @@ func (e End) Advance(folder string, each func(*zookeeper.Transaction)) End {
 	}
 }
 
-// readOn is Advance within one log. Unlike logReader, it does not examine the megabytes of padding
+// readRestOfLog is Advance within one log. Unlike logReader, it does not examine the megabytes of padding
 // after the last transaction.
-func (e End) readOn(folder string, each func(*zookeeper.Transaction)) End {
+func (e LogEnd) readRestOfLog(folder string, each func(*zookeeper.Transaction)) LogEnd {
 	f, err := os.Open(filepath.Join(folder, e.Log))
 	if err != nil {
 		return e
@@ -66,9 +66,9 @@ func (e End) readOn(folder string, each func(*zookeeper.Transaction)) End {
 	}
 }
 
-// IsBlock reports whether a path is a directory in the place of a log. ZooKeeper cannot create that
+// IsFenceDirectory reports whether a path is a directory in the place of a log. ZooKeeper cannot create that
 // log, and exits without acknowledging its first transaction.
-func IsBlock(fsys vfs.FS, path string) bool {
+func IsFenceDirectory(fsys vfs.FS, path string) bool {
 	_, err := fsys.List(path)
 	return err == nil
 }

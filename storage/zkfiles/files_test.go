@@ -89,11 +89,11 @@ func list(t *testing.T, source *tree.Tree, path string) (lines []string) {
 	return lines
 }
 
-func read(t *testing.T, dir string) (*treeReceiver, Found, error) {
+func read(t *testing.T, dir string) (*treeReceiver, LoadSummary, error) {
 	t.Helper()
 	d, err := Find(dir, "")
 	if err != nil {
-		return nil, Found{}, err
+		return nil, LoadSummary{}, err
 	}
 	c := newCopy(t)
 	found, err := d.Check()
@@ -286,7 +286,7 @@ func TestUndo(t *testing.T) {
 	for range 2 { // it can be repeated after a crash
 		d, err := Find(dir, "")
 		if err == nil {
-			err = d.Undo(0x1d)
+			err = d.HideFilesAfter(0x1d)
 		}
 		require.NoError(t, err)
 	}

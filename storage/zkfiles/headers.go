@@ -8,10 +8,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// CompleteHeaders writes the header of each log that a crash has left without one. Such a log has no transaction, but
+// WriteMissingHeaders writes the header of each log that a crash has left without one. Such a log has no transaction, but
 // ZooKeeper does not start if it has to read it and a later log follows. The logs are not removed, because even an
-// empty one shows that no transactions are missing before it. After a crash, CompleteHeaders can be repeated.
-func (d *Directory) CompleteHeaders() error {
+// empty one shows that no transactions are missing before it. After a crash, WriteMissingHeaders can be repeated.
+func (d *Directory) WriteMissingHeaders() error {
 	var failures error
 	for _, log := range d.logs {
 		failures = errors.Join(failures, d.completeHeader(log.path))

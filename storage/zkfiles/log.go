@@ -27,7 +27,7 @@ func (d *Directory) readLog(path string, each func(l *logReader, zxid int64, ent
 		if errors.As(err, new(*tornError)) {
 			torn = fmt.Sprintf("%s: the last transaction, at byte %d, which a crash cut off", path, l.at)
 		} else if err != nil {
-			return atByte(path, l.at, err)
+			return errorAtOffset(path, l.at, err)
 		}
 		return nil
 	})
@@ -144,16 +144,16 @@ func (l *logReader) classifyDamage(sum uint64, b []byte) error {
 		if err := l.expectZeros(nil); err != nil {
 			return err
 		}
-		if !beginsWithWhole(sum, b) {
+		if !beginsWithCompleteEntry(sum, b) {
 			return &tornError{}
 		}
 	}
 	return fmt.Errorf("%w: wrong checksum of a transaction", ErrDamaged)
 }
 
-// beginsWithWhole reports whether b begins with a complete entry that has the given checksum. In that case only the
+// beginsWithCompleteEntry reports whether b begins with a complete entry that has the given checksum. In that case only the
 // entry's length field is damaged, and the server may have acknowledged the entry.
-func beginsWithWhole(sum uint64, b []byte) bool {
+func beginsWithCompleteEntry(sum uint64, b []byte) bool {
 	h := adler32.New()
 	for i, v := range b {
 		if v == entryEnd && uint64(h.Sum32()) == sum {

@@ -76,7 +76,7 @@ func TestPowerCutWhileRemoving(t *testing.T) {
 				err = errors.Join(err, vfs.WriteFile(mem, "/zk/"+name, b))
 			}
 			directory, findErr := FindOn(vfs.Faulty{Base: mem, Hook: func(op vfs.Op, _ string) error {
-				if op.Changes() {
+				if op.ModifiesDisk() {
 					changes++
 				}
 				return map[bool]error{true: vfs.ErrPowerCut}[changes > at]

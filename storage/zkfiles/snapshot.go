@@ -59,7 +59,7 @@ func (d *Directory) readSnapshot(path string, to zookeeper.Receiver) error {
 			_, err = s.readSnapshot(to)
 		}
 		if err != nil {
-			return atByte(path, s.at, err)
+			return errorAtOffset(path, s.at, err)
 		}
 		return nil
 	})

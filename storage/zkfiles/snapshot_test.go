@@ -17,11 +17,11 @@ import (
 func TestSnapshotWithoutDigest(t *testing.T) {
 	var b bytes.Buffer
 	w := checksumWriter{&b, adler32.New()}
-	err := w.tree(func(to io.Writer) error {
+	err := w.writeTree(func(to io.Writer) error {
 		_, err := to.Write(zookeeper.AppendEnd(make([]byte, 8)))
 		return err
 	})
-	require.NoError(t, errors.Join(err, w.seal(wire.AppendLong(nil, 7))))
+	require.NoError(t, errors.Join(err, w.writeWithChecksum(wire.AppendLong(nil, 7))))
 	if zxid, err := ReadSnapshot(&b, Discard{}); zxid != 7 || err != nil {
 		t.Errorf("got %d, %v", zxid, err)
 	}

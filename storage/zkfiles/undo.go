@@ -7,13 +7,13 @@ import (
 	"slices"
 )
 
-// UndonePrefix begins the names of files that Undo has hidden from ZooKeeper.
+// UndonePrefix begins the names of files that HideFilesAfter has hidden from ZooKeeper.
 const UndonePrefix = "undone-"
 
-// Undo hides all files that may contain transactions after the given zxid, because the ensemble has discarded those
+// HideFilesAfter hides all files that may contain transactions after the given zxid, because the ensemble has discarded those
 // transactions. A hidden log may also have earlier transactions, so the caller must make sure that there is a snapshot
-// of exactly that zxid. After a crash, Undo can be repeated.
-func (d *Directory) Undo(last int64) error {
+// of exactly that zxid. After a crash, HideFilesAfter can be repeated.
+func (d *Directory) HideFilesAfter(last int64) error {
 	var later []file
 	for _, s := range d.snapshots {
 		if s.zxid > last {
@@ -43,7 +43,7 @@ func (d *Directory) Truncate(last int64) error {
 	if begin < 0 {
 		begin = len(d.logs)
 	}
-	if begin == 0 || len(older) == 0 && !beginsWithFirst(d.logs[0]) {
+	if begin == 0 || len(older) == 0 && !beginsWithFirstTransaction(d.logs[0]) {
 		return fmt.Errorf("%w: nothing is older than 0x%x", ErrMissing, last)
 	}
 	log, end := d.logs[begin-1].path, int64(0)

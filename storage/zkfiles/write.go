@@ -47,7 +47,7 @@ func WriteSnapshot(f io.Writer, c *zookeeper.Contents) error {
 func WriteSnapshotOf(f io.Writer, last int64, tree func(io.Writer) (digest uint64, err error)) error {
 	var digest uint64
 	w := checksumWriter{f, adler32.New()}
-	err := w.tree(func(to io.Writer) (err error) {
+	err := w.writeTree(func(to io.Writer) (err error) {
 		digest, err = tree(to)
 		return err
 	})
@@ -55,7 +55,7 @@ func WriteSnapshotOf(f io.Writer, last int64, tree func(io.Writer) (digest uint6
 		wire.AppendLong(wire.AppendInt(wire.AppendLong(nil, last), digestVersion), int64(digest)),
 		wire.AppendLong(nil, last)} {
 		if err == nil {
-			err = w.seal(part)
+			err = w.writeWithChecksum(part)
 		}
 	}
 	return err
@@ -65,7 +65,7 @@ func WriteSnapshotOf(f io.Writer, last int64, tree func(io.Writer) (digest uint6
 // in which a leader sends it.
 func WriteTree(f io.Writer, tree func(io.Writer) error) error {
 	b := bufio.NewWriterSize(f, 1<<18)
-	if err := (&checksumWriter{b, adler32.New()}).tree(tree); err != nil {
+	if err := (&checksumWriter{b, adler32.New()}).writeTree(tree); err != nil {
 		return err
 	}
 	return b.Flush()
@@ -83,7 +83,7 @@ func (s *checksumWriter) Write(p []byte) (int, error) {
 	return s.f.Write(p)
 }
 
-func (s *checksumWriter) tree(write func(io.Writer) error) error {
+func (s *checksumWriter) writeTree(write func(io.Writer) error) error {
 	_, err := s.Write(wire.AppendLong(wire.AppendInt(wire.AppendInt(nil, magicSnapshot), fileVersion), -1))
 	if err == nil {
 		err = write(s)
@@ -91,11 +91,11 @@ func (s *checksumWriter) tree(write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	return s.seal(nil)
+	return s.writeWithChecksum(nil)
 }
 
-// seal writes a part, followed by the checksum of everything so far and a slash.
-func (s *checksumWriter) seal(part []byte) error {
+// writeWithChecksum writes a part, followed by the checksum of everything so far and a slash.
+func (s *checksumWriter) writeWithChecksum(part []byte) error {
 	_, err := s.Write(part)
 	if err == nil {
 		_, err = s.Write(wire.AppendString(wire.AppendLong(nil, int64(s.sum.Sum32())), "/"))

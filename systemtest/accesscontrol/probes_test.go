@@ -47,7 +47,7 @@ var probes = map[string]func(s outsider, ctx context.Context, address string) bo
 	"top": func(s outsider, ctx context.Context, address string) bool {
 		nc, err := s.dial(ctx, "tcp", address)
 		if err == nil {
-			_, err = top.Ask(ctx, nc, top.Request{Op: top.OpOwner, Target: secretName, Login: &top.Login{Scheme: "digest", Credentials: fakeLogin}})
+			_, err = top.Send(ctx, nc, top.Request{Op: top.OpOwner, Target: secretName, Login: &top.Login{Scheme: "digest", Credentials: fakeLogin}})
 		}
 		return err == nil
 	},

@@ -77,7 +77,7 @@ var sweep = sync.OnceFunc(func() {
 // awaitBoot is a script that ends when systemd has started all services.
 const awaitBoot = "until test -e /run/systemd/private; do sleep 0.05; done; systemctl is-system-running --wait || true"
 
-// newMachine boots a system that consists of these directories. Its changes disappear at the end.
+// newReplacementMachine boots a system that consists of these directories. Its changes disappear at the end.
 func newMachine(t *testing.T, name string, directories, enter []string, arguments ...string) *machine {
 	t.Helper()
 	sweep()

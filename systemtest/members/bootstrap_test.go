@@ -40,7 +40,7 @@ func (h *host) rewindToBootstrap(id zxid.ServerID) {
 	after, _, _, _, err := disk.Open(options)
 	require.NoError(h.t, err)
 	first := records[0].Zxid
-	_, err = after.Execute([]zab.PersistOp{
+	_, err = after.Persist([]zab.PersistOp{
 		{Kind: zab.PersistPromise, Epoch: first.Epoch(), To: id},
 		{Kind: zab.PersistAppend, Records: records[:1], Zxid: first},
 	}, func(*zab.PersistOp) {})

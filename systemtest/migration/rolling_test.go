@@ -64,10 +64,10 @@ func newHosts(t *testing.T, znodes int, configuration compatibility.Configuratio
 }
 
 // checkFiles reads ZooKeeper's files on machine i.
-func (p *hosts) checkFiles(i int) (zkfiles.Found, error) {
+func (p *hosts) checkFiles(i int) (zkfiles.LoadSummary, error) {
 	directory, err := zkfiles.Find(fmt.Sprintf("%s/%d/data", p.dir, i+1), fmt.Sprintf("%s/%d/logs", p.dir, i+1))
 	if err != nil {
-		return zkfiles.Found{}, err
+		return zkfiles.LoadSummary{}, err
 	}
 	directory.WithoutLog = true
 	return directory.Check()

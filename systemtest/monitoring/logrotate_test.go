@@ -41,7 +41,7 @@ func TestTheManualsRuleRotatesTheAuditLog(t *testing.T) {
 	const rotations, entries = 3, 5000
 	for range rotations {
 		require.Eventually(t, func() bool {
-			log.Add(audit.Own("wait", clients.Success))
+			log.Add(audit.ServerEntry("wait", clients.Success))
 			info, err := os.Stat(log.Path())
 			return err == nil && info.Size() > 0
 		}, time.Minute, 10*time.Millisecond)
@@ -49,11 +49,11 @@ func TestTheManualsRuleRotatesTheAuditLog(t *testing.T) {
 		rotation.Stderr = t.Output()
 		require.NoError(t, rotation.Start())
 		for range entries {
-			log.Add(audit.Own("create", clients.Success))
+			log.Add(audit.ServerEntry("create", clients.Success))
 		}
 		require.NoError(t, rotation.Wait())
 	}
-	log.Add(audit.Own("serverStop", "invoked"))
+	log.Add(audit.ServerEntry("serverStop", "invoked"))
 	require.NoError(t, log.Close())
 
 	found := 0

@@ -171,7 +171,7 @@ func (i *incident) goOn() {
 func (i *incident) turnLogOver() {
 	present := i.token
 	hasPresent := func(s *processes.Server) bool {
-		bases, err := wal.Bases(vfs.OS{}, filepath.Join(s.Data, "log"))
+		bases, err := wal.SegmentBaseZxids(vfs.OS{}, filepath.Join(s.Data, "log"))
 		return err != nil || int64(bases[0]) <= present
 	}
 	for round := 0; slices.ContainsFunc(i.running(), hasPresent); round++ {

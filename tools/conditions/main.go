@@ -5,7 +5,7 @@
 //
 //	conditions [-check] [-files REGEXP] [-again FILE] [-run REGEXP] [-skip REGEXP] [-time DURATION] FOLDER [FOLDER...]
 //
-// Two kinds of mutants need no test. Those in assertions are not tried: they are in the arguments of invariant.Hold, or
+// Two kinds of mutants need no test. Those in assertions are not tried: they are in the arguments of invariant.Assert, or
 // in a function whose name begins with "audit". Those that cannot change the behaviour belong in the package's file
 // equivalent_mutants.txt, with the reason. They are printed only if a test notices them, which disproves the reason.
 //

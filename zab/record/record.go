@@ -75,7 +75,7 @@ func Finish(dst []byte, start int, prevChain uint64, z zxid.Zxid, k Kind) []byte
 	raw := dst[start:]
 	if len(raw) < HeaderSize || len(raw) > HeaderSize+BodyMax || !k.valid() {
 		// Called only on failure, so that the hot path allocates no arguments.
-		invariant.Hold(false, "record of %d bytes, kind %d", len(raw), k)
+		invariant.Assert(false, "record of %d bytes, kind %d", len(raw), k)
 	}
 	body := raw[HeaderSize:]
 	binary.LittleEndian.PutUint32(raw[4:], uint32(k)<<24|uint32(len(body)))

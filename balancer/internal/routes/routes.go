@@ -7,7 +7,7 @@ package routes
 
 // Server is the state of a server that matters for the choice.
 type Server struct {
-	Number      uint32
+	ID          uint32
 	Serving     bool // it reports that it serves clients
 	Drained     bool // an operator is moving its clients away
 	Connections int
@@ -46,7 +46,7 @@ func (s *Sessions) Choose(id int64, servers []Server) int {
 		if !server.takesClients() {
 			continue
 		}
-		if entry != nil && server.Number == entry.server {
+		if entry != nil && server.ID == entry.server {
 			return i
 		}
 		if best < 0 || server.Connections < servers[best].Connections {

@@ -34,7 +34,7 @@ func TestChoice(t *testing.T) {
 	for seed := range uint64(300) {
 		w := &simulation{t: t, random: rand.New(rand.NewPCG(seed, 1))}
 		for i := range 1 + w.random.IntN(5) {
-			w.servers = append(w.servers, Server{Number: uint32(i), Serving: true})
+			w.servers = append(w.servers, Server{ID: uint32(i), Serving: true})
 		}
 		for range 500 {
 			w.nowMs += w.random.Int64N(200)
@@ -63,7 +63,7 @@ func (w *simulation) randomEvent() {
 	case 6: // the server leaves the cluster, and another one joins
 		w.hangUp(s)
 		w.joined++
-		*s = Server{Number: 5 + w.joined, Serving: true}
+		*s = Server{ID: 5 + w.joined, Serving: true}
 	case 7, 8, 9:
 		if len(c.open) > 0 {
 			w.close(c, 0)
@@ -78,7 +78,7 @@ func (w *simulation) hangUp(s *Server) {
 	for i := range w.clients {
 		c := &w.clients[i]
 		for j := len(c.open) - 1; j >= 0; j-- {
-			if c.open[j] == s.Number {
+			if c.open[j] == s.ID {
 				w.close(c, j)
 			}
 		}
@@ -86,7 +86,7 @@ func (w *simulation) hangUp(s *Server) {
 }
 
 func (w *simulation) close(c *testClient, i int) {
-	if j := slices.IndexFunc(w.servers, func(s Server) bool { return s.Number == c.open[i] }); j >= 0 {
+	if j := slices.IndexFunc(w.servers, func(s Server) bool { return s.ID == c.open[i] }); j >= 0 {
 		w.servers[j].Connections--
 	}
 	c.open, c.disconnectedMs = slices.Delete(c.open, i, i+1), w.nowMs
@@ -112,8 +112,8 @@ func (w *simulation) connect(c *testClient) {
 		c.session = w.lastSession
 	}
 	chosen.Connections++
-	c.lastServer, c.open = chosen.Number, append(c.open, chosen.Number)
-	w.sessions.Opened(c.session, chosen.Number, timeoutMs, w.nowMs)
+	c.lastServer, c.open = chosen.ID, append(c.open, chosen.ID)
+	w.sessions.Opened(c.session, chosen.ID, timeoutMs, w.nowMs)
 }
 
 // choose calls Choose and checks the result against the rules.
@@ -124,7 +124,7 @@ func (w *simulation) choose(c *testClient) *Server {
 		if !s.Serving || s.Drained {
 			continue
 		}
-		if c.session != 0 && s.Number == c.lastServer {
+		if c.session != 0 && s.ID == c.lastServer {
 			previous = s
 		}
 		if leastLoaded == nil || s.Connections < leastLoaded.Connections {

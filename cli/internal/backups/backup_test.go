@@ -31,7 +31,7 @@ func directoryWithout(t *testing.T, files ...string) string {
 	txn := tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, TimeMs: 1000, Body: body})
 	write := record.View(record.Append(nil, 0, zxid.New(1, 0), record.Transaction, txn))
 	ops := []zab.PersistOp{{Kind: zab.PersistPromise, Epoch: 1, To: 1}, {Kind: zab.PersistAppend, Records: []record.Record{write}}}
-	_, err = d.Execute(ops, func(*zab.PersistOp) {})
+	_, err = d.Persist(ops, func(*zab.PersistOp) {})
 	err = errors.Join(err, d.Close(true))
 	for _, file := range files {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, file)))

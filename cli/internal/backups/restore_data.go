@@ -62,7 +62,7 @@ func (r *restorer) restoreDirectory(ctx context.Context) error {
 		copied = copier.Progress()
 		return err
 	})
-	if vfs.LacksSpace(err) {
+	if vfs.IsDiskFull(err) {
 		if state.State == nil { // the disk was full before the source was read
 			state, _ = r.load(ctx)
 		}

@@ -130,7 +130,7 @@ func readOwnServer(settings string) (ownServer, bool) {
 	if err != nil || plan.Table == nil {
 		return ownServer{}, false
 	}
-	address, tls, err := plan.Reach()
+	address, tls, err := plan.LocalClientEndpoint()
 	if err != nil {
 		return ownServer{}, false
 	}

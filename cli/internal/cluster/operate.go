@@ -27,10 +27,10 @@ func (c *Cluster) Operate(ctx context.Context, server, command string) (reply st
 		reply = answer.Reply
 	}
 	if reason, refused := strings.CutPrefix(reply, wording.Refused); refused {
-		return "", top.Refused(strings.TrimSpace(reason), nil)
+		return "", top.NewRefusedError(strings.TrimSpace(reason), nil)
 	}
 	if err == nil && reply == "" {
-		return "", top.Refused("it closes the connection without an answer, as ZooKeeper does", top.ErrUnsupported)
+		return "", top.NewRefusedError("it closes the connection without an answer, as ZooKeeper does", top.ErrUnsupported)
 	}
 	return reply, err
 }

@@ -17,7 +17,7 @@ import (
 
 // ServerStatus is what a server reports about itself. The server may be a ZooKeeper.
 type ServerStatus struct {
-	Number      uint32 `json:"number,omitempty"`
+	ID          uint32 `json:"number,omitempty"`
 	Address     string `json:"address"`
 	Role        string `json:"role"`
 	Epoch       int64  `json:"epoch"`
@@ -40,13 +40,13 @@ const RoleDown = "down"
 
 // StatusOf combines what server s reports about itself with what its leader knows about it. leader may be nil.
 func StatusOf(s, leader *diagnosis.Server) ServerStatus {
-	status := ServerStatus{Number: s.Number, Address: s.Address, Role: string(s.Role), Epoch: s.Epoch(), Counter: s.Counter(),
+	status := ServerStatus{ID: s.ID, Address: s.Address, Role: string(s.Role), Epoch: s.Epoch(), Counter: s.Counter(),
 		Zxid: s.Zxid, Connections: s.Connections, Version: s.Version}
 	status.Problem = cmp.Or(s.Waits, s.Problem, s.Unreached)
 	if s.Failure != nil {
 		status.Problem = s.Failure.Evidence
 	}
-	if f := leader.Follower(s.Number); f != nil {
+	if f := leader.Follower(s.ID); f != nil {
 		if f.RoundTripMs > 0 { // earlier releases measure nothing
 			status.RoundTripMs = &f.RoundTripMs
 			status.LagMs = &f.LagMs
@@ -55,7 +55,7 @@ func StatusOf(s, leader *diagnosis.Server) ServerStatus {
 			status.Problem = cmp.Or(status.Problem, "not in sync with the leader")
 		}
 	}
-	status.Problem = cmp.Or(status.Problem, leader.Doubt(s.Number))
+	status.Problem = cmp.Or(status.Problem, leader.Doubt(s.ID))
 	return status
 }
 
@@ -63,7 +63,7 @@ func StatusOf(s, leader *diagnosis.Server) ServerStatus {
 func askServers(ctx context.Context, asker remote.Asker, servers []ServerStatus) {
 	var named []diagnosis.Server
 	for _, s := range servers {
-		named = append(named, diagnosis.Server{Number: s.Number, Address: s.Address})
+		named = append(named, diagnosis.Server{ID: s.ID, Address: s.Address})
 	}
 	for i, s := range asker.Servers(ctx, named) {
 		servers[i] = StatusOf(&s, nil)

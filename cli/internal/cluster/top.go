@@ -56,7 +56,7 @@ func (c *Cluster) askTop(ctx context.Context, server string, r top.Request, time
 	if err != nil {
 		return nil, err
 	}
-	return top.Ask(ctx, nc, r)
+	return top.Send(ctx, nc, r)
 }
 
 // hedgeDelay is how long checkInTurn waits for one server's reply before it also asks the next server.

@@ -68,7 +68,7 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			if err != nil {
 				return err
 			}
-			noteCurator(ctx, from, env.Stderr, curatorAfterLead)
+			warnOfCurator(ctx, from, env.Stderr, curatorAfterLead)
 			leader := &learner.Leader{Ensemble: ensemble, Log: env.SayTime}
 			stop, err := lead(ctx, env, cancel, follow, leader, guard, own.QuorumAddress(), own.ElectionAddress())
 			if err != nil {

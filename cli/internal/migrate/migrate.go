@@ -167,7 +167,7 @@ After only 'zabkeeper follow', there is no such proof: confirm with --ensemble-s
 			if err := checkMigration(ctx, env, old, to); err != nil {
 				return err
 			}
-			noteCurator(ctx, to, env.Stderr, curatorAfterMigrate)
+			warnOfCurator(ctx, to, env.Stderr, curatorAfterMigrate)
 			observer, err := quorum.ensemble(ctx, old)
 			if err != nil {
 				return err

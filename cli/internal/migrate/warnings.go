@@ -30,8 +30,8 @@ const (
 	curatorAfterLead    = "Curator cannot follow to the ZooKeeper servers, so change its connect strings before you stop the zabkeeper servers"
 )
 
-// noteCurator prints the consequence if the cluster hides its members' addresses.
-func noteCurator(ctx context.Context, c *cluster.Cluster, out io.Writer, consequence string) {
+// warnOfCurator prints the consequence if the cluster hides its members' addresses.
+func warnOfCurator(ctx context.Context, c *cluster.Cluster, out io.Writer, consequence string) {
 	if migration.AskLimits(ctx, c.Asker(), c.Servers).HideAddresses() {
 		_, _ = fmt.Fprintf(out, "note: %s. To let it follow, set advertise_client_addresses = true on all zabkeeper servers, and restart them; "+
 			"in a zoo.cfg, add the client ports to the server lines instead\n", consequence)

@@ -218,7 +218,7 @@ func (f *balanceFlags) checkListen(address *net.TCPAddr) error {
 func serversRequireTLS(ctx context.Context, o *balancer.Options) bool {
 	var servers []diagnosis.Server
 	for _, b := range o.Servers {
-		servers = append(servers, diagnosis.Server{Number: b.ID, Address: b.Address})
+		servers = append(servers, diagnosis.Server{ID: b.ID, Address: b.Address})
 	}
 	plain := remote.Asker{Dial: resolver.Dial, Timeout: remote.AskTime}
 	if answers := plain.Servers(ctx, servers); diagnosis.AnyAnswered(answers) {

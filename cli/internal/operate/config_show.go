@@ -48,7 +48,7 @@ Exit status: 0 if every member has answered, 1 if not.`,
 			}
 			for _, s := range answer.Servers {
 				if s.Problem != "" {
-					err = errors.Join(err, fmt.Errorf("the settings of server %d are missing: %s", s.Number, wording.PrintableLine(s.Problem)))
+					err = errors.Join(err, fmt.Errorf("the settings of server %d are missing: %s", s.ID, wording.PrintableLine(s.Problem)))
 				}
 			}
 			return console.Failed(err)

@@ -173,7 +173,7 @@ func (f *memberFlags) printMembers(env *cluster.Environment, text string) error 
 	var members []remote.MemberRow
 	for _, s := range servers {
 		lines = append(lines, serverzero.Reword(s.Line(), f.members.HasZero))
-		member := remote.MemberRow{Number: s.Number, Clients: memberlist.Address(&s, false), Member: "observer"}
+		member := remote.MemberRow{ID: s.Number, Clients: memberlist.Address(&s, false), Member: "observer"}
 		if !s.Observer {
 			voters++
 			member.Member = "voter"
@@ -197,7 +197,7 @@ func (f *memberFlags) list(ctx context.Context, env *cluster.Environment) error 
 	lines := []string{"NUMBER\tCLIENTS\tMEMBER\tROLE\tLAST ZXID"}
 	for _, r := range rows {
 		lines = append(lines, fmt.Sprintf("%d\t%s\t%s\t%s\t%s",
-			f.shown(r.Number), cmp.Or(r.Clients, "-"), r.Member, r.Role, cmp.Or(r.Zxid, "-")))
+			f.shown(r.ID), cmp.Or(r.Clients, "-"), r.Member, r.Role, cmp.Or(r.Zxid, "-")))
 	}
 	_, err = fmt.Fprintln(env.Stdout, strings.Join(console.Table(lines), "\n"))
 	return err

@@ -196,8 +196,8 @@ func describeUnreached(servers []diagnosis.Server) (note string, hasLeader bool)
 		if s.Unreached == "" {
 			continue
 		}
-		if diagnosis.Leader(servers) == nil && s.Number == diagnosis.Followed(servers) {
-			return fmt.Sprintf("server %d leads, but %s", s.Number, advice), true
+		if diagnosis.Leader(servers) == nil && s.ID == diagnosis.Followed(servers) {
+			return fmt.Sprintf("server %d leads, but %s", s.ID, advice), true
 		}
 		note = "a server whose role is unknown " + advice
 	}

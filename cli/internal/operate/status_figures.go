@@ -42,7 +42,7 @@ func describeTimes(servers []diagnosis.Server, msOf func(diagnosis.Figures) floa
 			least = ms
 		}
 		if ms > most {
-			most, slowest = ms, servers[i].Number
+			most, slowest = ms, servers[i].ID
 		}
 	}
 	switch {
@@ -83,7 +83,7 @@ func (s *statusSource) nameQuotas(ctx context.Context, servers []diagnosis.Serve
 	}
 	for _, state := range answer.Servers {
 		for i := range servers {
-			if servers[i].Self != nil && servers[i].Self.Number == state.Number {
+			if servers[i].Self != nil && servers[i].Self.Number == state.ID {
 				servers[i].QuotaPaths = state.Quotas
 			}
 		}

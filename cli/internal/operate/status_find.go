@@ -38,7 +38,7 @@ func serversOf(table *config.Table) (servers []diagnosis.Server) {
 		return nil
 	}
 	for _, row := range table.Rows {
-		server := diagnosis.Server{Number: row.ID, IsZero: row.Number() == 0, Address: row.ClientAddress()}
+		server := diagnosis.Server{ID: row.ID, IsZero: row.ConfiguredID() == 0, Address: row.ClientAddress()}
 		if server.IsZero {
 			servers = slices.Insert(servers, 0, server)
 		} else {

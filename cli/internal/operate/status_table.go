@@ -120,8 +120,8 @@ func statusCells(servers []diagnosis.Server, leader *diagnosis.Server) [][]strin
 	for i := range servers {
 		s := &servers[i]
 		name := s.Address
-		if s.Number != 0 {
-			name = fmt.Sprintf("%d %s", serverzero.Shown(s.Number, diagnosis.HasZero(servers)), s.Address)
+		if s.ID != 0 {
+			name = fmt.Sprintf("%d %s", serverzero.Shown(s.ID, diagnosis.HasZero(servers)), s.Address)
 		}
 		row := []string{wording.PrintableLine(name), wording.PrintableLine(string(s.Role))}
 		if s.Zxid == "" {
@@ -130,7 +130,7 @@ func statusCells(servers []diagnosis.Server, leader *diagnosis.Server) [][]strin
 			row = append(row, strconv.FormatInt(s.Epoch(), 10), s.Zxid, strconv.Itoa(s.Connections))
 		}
 		row = append(row, wording.PrintableLine(cmp.Or(s.Release(), "-")))
-		if f := leader.Follower(s.Number); f != nil && f.RoundTripMs > 0 { // earlier releases measure nothing
+		if f := leader.Follower(s.ID); f != nil && f.RoundTripMs > 0 { // earlier releases measure nothing
 			row = append(row, fmt.Sprintf("%.1fms", f.RoundTripMs), fmt.Sprintf("%dms", f.LagMs))
 			measured = true
 		} else {

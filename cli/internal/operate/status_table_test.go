@@ -23,7 +23,7 @@ import (
 func busyPair(host string) []diagnosis.Server {
 	var servers []diagnosis.Server
 	for i, r := range []role.Role{role.Leader, role.Follower} {
-		servers = append(servers, diagnosis.Server{Number: uint32(i + 1), Address: fmt.Sprintf("%s%d:2181", host, i+1), Role: r,
+		servers = append(servers, diagnosis.Server{ID: uint32(i + 1), Address: fmt.Sprintf("%s%d:2181", host, i+1), Role: r,
 			Version: "3.9.3-zabkeeper-0.5.0", Zxid: "0x12300045678", Connections: 12345,
 			Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Mode: string(r)}, Figures: &diagnosis.Figures{}}})
 	}
@@ -112,8 +112,8 @@ func TestWatchFitsEveryScreen(t *testing.T) {
 // TestPipeGetsTheFindings: scripts search the output for codes such as no_leader.
 func TestPipeGetsTheFindings(t *testing.T) {
 	servers := []diagnosis.Server{
-		{Number: 1, Address: "n1:2181", Role: diagnosis.NotServing, Problem: "no leader"},
-		{Number: 2, Address: "n2:2181", Role: diagnosis.Down, Failure: new(diagnosis.Find(diagnosis.ServerDown, "refused"))},
+		{ID: 1, Address: "n1:2181", Role: diagnosis.NotServing, Problem: "no leader"},
+		{ID: 2, Address: "n2:2181", Role: diagnosis.Down, Failure: new(diagnosis.Find(diagnosis.ServerDown, "refused"))},
 	}
 	var out, errs strings.Builder
 	err := showStatus(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: &errs}}, servers, console.Text)

@@ -101,7 +101,7 @@ func hasDeparted(s *diagnosis.Server, members []wire.EnsembleServer) bool {
 	if s.Member == nil || len(members) == 0 || s.Role.Leads() || s.Role.Follows() {
 		return false
 	}
-	i := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == s.Number })
+	i := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == s.ID })
 	return i < 0 || !s.Answered() && memberlist.Address(&members[i], false) != memberlist.Address(s.Member, false)
 }
 
@@ -152,8 +152,8 @@ func (w *statusWatch) findChanges() (lines []string) {
 	at := time.Now().Format(layout)
 	add := func(s *diagnosis.Server, text string) {
 		name := s.Address
-		if s.Number != 0 {
-			name = fmt.Sprintf("server %d", s.Number)
+		if s.ID != 0 {
+			name = fmt.Sprintf("server %d", s.ID)
 		}
 		lines = append(lines, wording.PrintableLine(at+" "+name+": "+text))
 	}
@@ -241,9 +241,9 @@ func (w *statusWatch) describeLeader() string {
 	leader, unreached := diagnosis.Leader(w.servers), diagnosis.UnreachedLeader(w.servers)
 	switch {
 	case unreached != nil:
-		return fmt.Sprintf("server %d leads, but cannot be reached from here", unreached.Number)
-	case leader != nil && leader.Number != 0:
-		return fmt.Sprintf("server %d leads epoch %d", leader.Number, positionOf(leader).epoch)
+		return fmt.Sprintf("server %d leads, but cannot be reached from here", unreached.ID)
+	case leader != nil && leader.ID != 0:
+		return fmt.Sprintf("server %d leads epoch %d", leader.ID, positionOf(leader).epoch)
 	case leader != nil:
 		return fmt.Sprintf("%s leads epoch %d", leader.Address, leader.Epoch())
 	case slices.ContainsFunc(w.servers, func(s diagnosis.Server) bool { return s.Role.Follows() }):

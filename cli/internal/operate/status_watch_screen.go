@@ -64,8 +64,8 @@ func (screen statusScreen) roles(servers []diagnosis.Server, verdict diagnosis.V
 		leader := "-"
 		if number := positionOf(s).leader; number != 0 {
 			leader = fmt.Sprint(serverzero.Shown(number, diagnosis.HasZero(servers)))
-		} else if s.Role.Leads() && s.Number != 0 {
-			leader = fmt.Sprint(serverzero.Shown(s.Number, diagnosis.HasZero(servers)))
+		} else if s.Role.Leads() && s.ID != 0 {
+			leader = fmt.Sprint(serverzero.Shown(s.ID, diagnosis.HasZero(servers)))
 		}
 		rows[i+1] = append(slices.Insert(rows[i+1], 2, leader), wording.PrintableLine(roleReason(s)))
 	}

@@ -214,7 +214,7 @@ func (t *topCommand) printToken(ctx context.Context, target *cluster.Cluster) er
 	notes := "Paste this token into Top on the web page. It is valid for an hour.\n"
 	for _, s := range answer.Servers {
 		if s.Problem != "" {
-			notes += fmt.Sprintf("The page of server %d will not accept it: %s\n", s.Number, wording.PrintableLine(s.Problem))
+			notes += fmt.Sprintf("The page of server %d will not accept it: %s\n", s.ID, wording.PrintableLine(s.Problem))
 		}
 	}
 	_, _ = fmt.Fprint(t.env.Stderr, notes)

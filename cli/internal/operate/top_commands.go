@@ -37,7 +37,7 @@ func (t *topCommand) configure(c *cobra.Command, text func(*top.Answer) string) 
 		}
 		for _, s := range answer.Servers {
 			if s.Problem != "" && answer.Owner == nil {
-				err = errors.Join(err, fmt.Errorf("server %d has not confirmed its part: %s", s.Number, wording.PrintableLine(s.Problem)))
+				err = errors.Join(err, fmt.Errorf("server %d has not confirmed its part: %s", s.ID, wording.PrintableLine(s.Problem)))
 			}
 		}
 		return console.Failed(err)

@@ -77,7 +77,7 @@ func serverLines(servers []top.ServerState) []string {
 				note = fmt.Sprintf("slow: it answered after %d ms", s.TookMs)
 			}
 		}
-		table = append(table, fmt.Sprintf("%d\t%s\t%s\t%s", s.Number, cmp.Or(wording.PrintableLine(s.Role), "-"), cells, wording.PrintableLine(note)))
+		table = append(table, fmt.Sprintf("%d\t%s\t%s\t%s", s.ID, cmp.Or(wording.PrintableLine(s.Role), "-"), cells, wording.PrintableLine(note)))
 	}
 	return console.Table(table)
 }

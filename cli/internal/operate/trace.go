@@ -205,7 +205,7 @@ func (t *tracer) show(batches []tracing.Batch) error {
 	if err := t.out.printMessages(messages); err != nil {
 		return err
 	}
-	t.out.noteServers(batches)
+	t.out.printServers(batches)
 	return t.out.printMissed(missed)
 }
 
@@ -214,6 +214,6 @@ func (t *tracer) showOutage(cause error) error {
 	if err := t.out.printMessages(t.timeline.Flush()); err != nil {
 		return err
 	}
-	t.out.noteOutage(cause)
+	t.out.printOutage(cause)
 	return nil
 }

@@ -98,12 +98,12 @@ func (o *traceOutput) printMissed(count uint64) error {
 	return err
 }
 
-// noteServers reports which servers are being traced. The first call names all of them, and later calls report only
+// printServers reports which servers are being traced. The first call names all of them, and later calls report only
 // changes.
-func (o *traceOutput) noteServers(batches []tracing.Batch) {
+func (o *traceOutput) printServers(batches []tracing.Batch) {
 	isFirst := o.problems == nil
 	if isFirst {
-		o.noteStart(batches)
+		o.printStart(batches)
 	}
 	problems := map[uint32]string{}
 	for i := range batches {
@@ -122,7 +122,7 @@ func (o *traceOutput) noteServers(batches []tracing.Batch) {
 	o.problems = problems
 }
 
-func (o *traceOutput) noteStart(batches []tracing.Batch) {
+func (o *traceOutput) printStart(batches []tracing.Batch) {
 	var numbers []string
 	for i := range batches {
 		if b := &batches[i]; b.Problem == "" {
@@ -140,7 +140,7 @@ func (o *traceOutput) noteStart(batches []tracing.Batch) {
 	}
 }
 
-func (o *traceOutput) noteOutage(cause error) {
+func (o *traceOutput) printOutage(cause error) {
 	if o.problems != nil {
 		o.env.SayTime("the trace has lost its server, and keeps trying: %v", cause)
 	}

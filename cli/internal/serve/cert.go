@@ -101,7 +101,7 @@ func (r *certRequest) printForeign(env *cluster.Environment) error {
 	}
 	hosts := map[string]string{}
 	for _, s := range r.Servers {
-		hosts[certificates.ServerFile(s.Number)] = s.Host
+		hosts[certificates.ServerFile(s.ID)] = s.Host
 	}
 	foreign := certificates.Foreign(r.Dir, hosts)
 	if r.format != console.Text {
@@ -156,7 +156,7 @@ func (r *certRequest) readServers() error {
 		return console.Exit(console.StatusUsage, err)
 	}
 	for _, row := range table.Rows {
-		r.Servers = append(r.Servers, certificates.Server{Number: row.ID, Host: row.Host})
+		r.Servers = append(r.Servers, certificates.Server{ID: row.ID, Host: row.Host})
 	}
 	return nil
 }

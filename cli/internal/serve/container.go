@@ -44,7 +44,7 @@ func runContainer(c *cobra.Command, command string, env *cluster.Environment) er
 		}
 		return serve(c.Context(), startup.Flags(), startup.Origin(), env)
 	case "status", "zkServer.sh status":
-		target, err := launch.ContainerTarget()
+		target, err := launch.ContainerHealthTarget()
 		if err != nil {
 			return exitFor(err)
 		}

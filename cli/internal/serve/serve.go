@@ -48,7 +48,7 @@ func newServeCommand(env *cluster.Environment) *cobra.Command {
 			if ephemeral {
 				return serveEphemeral(c.Context(), env, f.ClientAddress)
 			}
-			origin, err := launch.Inherited()
+			origin, err := launch.InheritedOrigin()
 			if err != nil {
 				return err
 			}

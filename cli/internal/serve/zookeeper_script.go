@@ -48,7 +48,7 @@ In a container without such a file, it uses the variables of ZooKeeper's images.
 func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environment) error {
 	ctx, command := c.Context(), cluster.Address(args)
 	if dir == "" && len(args) < 2 {
-		container, err := launch.LinkRunsContainer(command, env.Stderr)
+		container, err := launch.ScriptActsAsEntrypoint(command, env.Stderr)
 		if err != nil {
 			return exitFor(err)
 		}
@@ -67,7 +67,7 @@ func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environme
 		}
 		return serve(ctx, script.Flags(), script.Origin(), env)
 	case "status":
-		target, err := script.Target()
+		target, err := script.StatusTarget()
 		if err != nil {
 			return exitFor(err)
 		}
@@ -130,7 +130,7 @@ func stopScript(script *launch.Script, env *cluster.Environment) error {
 }
 
 // probe prints the mode of a server on this machine.
-func probe(ctx context.Context, target launch.Target, env *cluster.Environment) error {
+func probe(ctx context.Context, target launch.HealthTarget, env *cluster.Environment) error {
 	own := cluster.Cluster{Servers: []string{target.Address}, Dialer: target.Dialer}
 	err := own.Probe(ctx, env.Stdout)
 	switch {
@@ -139,7 +139,7 @@ func probe(ctx context.Context, target launch.Target, env *cluster.Environment) 
 		_, _ = fmt.Fprintln(env.Stderr, "if the server requires a certificate, name one in CLIENT_JVMFLAGS")
 	case strings.Contains(err.Error(), "remote error: tls"):
 		if target.ClientDialer != nil {
-			return probe(ctx, launch.Target{Address: target.Address, Dialer: target.ClientDialer}, env)
+			return probe(ctx, launch.HealthTarget{Address: target.Address, Dialer: target.ClientDialer}, env)
 		}
 		_, err = fmt.Fprintln(env.Stdout, "running; it does not accept its own certificate from a client, so it cannot say more")
 	}

@@ -25,7 +25,7 @@ func TestStatusAsksAsAClientIfTheServersCertificateIsRefused(t *testing.T) {
 		var out strings.Builder
 		env := new(cluster.Environment)
 		env.Stdout = &out
-		require.NoError(t, probe(t.Context(), launch.Target{Address: address, Dialer: refused, ClientDialer: asClient}, env))
+		require.NoError(t, probe(t.Context(), launch.HealthTarget{Address: address, Dialer: refused, ClientDialer: asClient}, env))
 		assert.Contains(t, out.String(), want)
 	}
 }

@@ -54,25 +54,25 @@ type input struct {
 
 func (in *input) bool(name string) bool {
 	v, err := in.flags.GetBool(name)
-	invariant.Hold(err == nil, "flag %s: %v", name, err)
+	invariant.Assert(err == nil, "flag %s: %v", name, err)
 	return v
 }
 
 func (in *input) int(name string) int {
 	v, err := in.flags.GetInt(name)
-	invariant.Hold(err == nil, "flag %s: %v", name, err)
+	invariant.Assert(err == nil, "flag %s: %v", name, err)
 	return v
 }
 
 func (in *input) string(name string) string {
 	v, err := in.flags.GetString(name)
-	invariant.Hold(err == nil, "flag %s: %v", name, err)
+	invariant.Assert(err == nil, "flag %s: %v", name, err)
 	return v
 }
 
 func (in *input) duration(name string) time.Duration {
 	v, err := in.flags.GetDuration(name)
-	invariant.Hold(err == nil, "flag %s: %v", name, err)
+	invariant.Assert(err == nil, "flag %s: %v", name, err)
 	return v
 }
 

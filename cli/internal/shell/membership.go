@@ -103,7 +103,7 @@ func runReconfig(ctx context.Context, sh *shell, in *input) (result, error) {
 	r := client.Reconfig{IfConfig: client.AnyConfig,
 		Leaving: list(in.string("remove")), Members: list(in.string("members"))}
 	add, err := in.flags.GetStringArray("add")
-	invariant.Hold(err == nil, "flag add: %v", err)
+	invariant.Assert(err == nil, "flag add: %v", err)
 	for _, a := range add {
 		r.Joining = append(r.Joining, list(a)...)
 	}

@@ -80,9 +80,9 @@ func (sh *shell) addTimeout(cmd *cobra.Command) {
 			"If you give a time above 0, the command also waits for a server that is still starting")
 }
 
-// noteTimeout decides whether to wait for servers that are still starting. Only a --timeout that the user has typed does
+// handleTimeout decides whether to wait for servers that are still starting. Only a --timeout that the user has typed does
 // that, so that a wrong address fails at once by default. The link zkCli.sh has -waitforconnection instead.
-func (sh *shell) noteTimeout(cmd *cobra.Command) {
+func (sh *shell) handleTimeout(cmd *cobra.Command) {
 	sh.awaitsStart = cmd.Flags().Changed("timeout") && sh.timeout > 0 && !sh.link.active
 }
 
@@ -123,7 +123,7 @@ command line, 3 if no server could be reached.`,
 			if address != "" || len(args) > 0 && args[0] == "" {
 				sh.noteAddress(address)
 			}
-			sh.noteTimeout(cmd)
+			sh.handleTimeout(cmd)
 			sh.link.waitLimit = sh.waitLimit(cmd.Flags())
 			return sh.run(cmd.Context(), words)
 		},
@@ -233,7 +233,7 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 				return err
 			}
 			sh.emptyChroot = sh.flags.EmptyNameInPath("")
-			sh.noteTimeout(cmd)
+			sh.handleTimeout(cmd)
 			sh.mode, sh.bare = oneCommand, true
 			return sh.runSingleCommand(cmd.Context(), c, in, sh.checkTarget(c, in))
 		},

@@ -50,6 +50,6 @@ func (v *ttlValue) Set(text string) error {
 // ttl returns the value of ttlFlag.
 func (in *input) ttl() ttlValue {
 	v, ok := in.flags.Lookup("ttl").Value.(*ttlValue)
-	invariant.Hold(ok, "the flag ttl has another type")
+	invariant.Assert(ok, "the flag ttl has another type")
 	return *v
 }

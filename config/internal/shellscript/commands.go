@@ -160,7 +160,7 @@ func (r *run) declare(c *syntax.DeclClause) {
 
 // mayChange reports whether the evaluation can go on to change a variable. If the variable is read-only, it ends the
 // evaluation with an error, because shells differ in how they continue after such an attempt.
-func (r *run) mayChange(name string, at Place) bool {
+func (r *run) mayChange(name string, at SourceLine) bool {
 	if slices.Contains(r.readOnly, name) {
 		r.fail(at, name+" is read-only")
 	}
@@ -188,7 +188,7 @@ func (r *run) assignment(a *syntax.Assign) func() {
 
 // invalidate marks as unknown every variable that a loop or a function can assign. The map 'called' holds the functions
 // that it has already visited.
-func (r *run) invalidate(body syntax.Node, at Place, called map[string]bool) {
+func (r *run) invalidate(body syntax.Node, at SourceLine, called map[string]bool) {
 	syntax.Walk(body, func(n syntax.Node) bool {
 		switch n := n.(type) {
 		case *syntax.CmdSubst, *syntax.Subshell:
@@ -232,13 +232,13 @@ func (r *run) assumeExported(c *syntax.DeclClause) {
 	}
 }
 
-func (r *run) invalidateOperand(x syntax.Node, at Place) {
+func (r *run) invalidateOperand(x syntax.Node, at SourceLine) {
 	if w, is := x.(*syntax.Word); is && syntax.ValidName(w.Lit()) {
 		r.set(w.Lit(), r.placeholder(at), at)
 	}
 }
 
-func (r *run) invalidateCall(args []*syntax.Word, at Place, called map[string]bool) {
+func (r *run) invalidateCall(args []*syntax.Word, at SourceLine, called map[string]bool) {
 	if len(args) == 0 {
 		return
 	}

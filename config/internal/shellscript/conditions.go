@@ -15,7 +15,7 @@ import (
 )
 
 // test evaluates the arguments of the builtins '[' and 'test'.
-func (r *run) test(args []string, at Place) status {
+func (r *run) test(args []string, at SourceLine) status {
 	switch {
 	case !isKnown(strings.Join(args, "")):
 	case len(args) < 2:
@@ -44,7 +44,7 @@ func (r *run) test(args []string, at Place) status {
 }
 
 // testFile evaluates a file test such as -f. The result is unknown if it could depend on the user or the working directory.
-func (r *run) testFile(operator, file string, at Place) status {
+func (r *run) testFile(operator, file string, at SourceLine) status {
 	info, err := r.machine.Stat(file)
 	switch {
 	case file != "" && !filepath.IsAbs(file), len(operator) != 2 || !strings.Contains("defrswx", operator[1:]):

@@ -27,8 +27,8 @@ const (
 	valueBytesMax = 1 << 20
 )
 
-// Place is a location in a script, with the source text there.
-type Place struct {
+// SourceLine is a location in a script, with the source text there.
+type SourceLine struct {
 	File string
 	Line int
 	Text string
@@ -36,7 +36,7 @@ type Place struct {
 
 // Error says why a script cannot be evaluated.
 type Error struct {
-	Place
+	SourceLine
 	Why   string
 	Cause error // if a file could not be read
 }
@@ -54,29 +54,29 @@ type Machine struct {
 
 // choice is a condition that could not be evaluated, and what an Outcome assumes.
 type choice struct {
-	Place
+	SourceLine
 	holds bool
 }
 
 // Outcome is one way in which the scripts can end.
 type Outcome struct {
-	Skipped []Place // the commands that were not run
+	Skipped []SourceLine // the commands that were not run
 
 	machine   *Machine
 	choices   []choice
 	variables map[string]*string // the value is nil if a script has unset the variable
 	exported  map[string]bool    // has only the variables whose export a script has changed
-	unknown   []Place            // what each placeholder stands for
+	unknown   []SourceLine       // what each placeholder stands for
 }
 
 // PartsFrom returns the first condition at which this outcome and the other one take different branches.
-func (o *Outcome) PartsFrom(other *Outcome) *Place {
+func (o *Outcome) PartsFrom(other *Outcome) *SourceLine {
 	for i, c := range o.choices {
 		if i >= len(other.choices) || c != other.choices[i] {
-			return &c.Place
+			return &c.SourceLine
 		}
 	}
-	return &Place{}
+	return &SourceLine{}
 }
 
 // Evaluate evaluates the files as the shell's 'source' would, and skips those that do not exist. It returns at least
@@ -88,7 +88,7 @@ func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 		r := &run{Outcome: &Outcome{machine: m, variables: map[string]*string{}, exported: map[string]bool{}},
 			plan: plan, functions: map[string]*syntax.Stmt{}}
 		for _, file := range files {
-			r.source(file, Place{File: file})
+			r.source(file, SourceLine{File: file})
 		}
 		switch {
 		case r.exited: // the script would start no server, so drop this outcome
@@ -108,7 +108,7 @@ func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 		case len(plan) == 0:
 			return all, nil
 		case runs == outcomesMax:
-			return nil, &Error{Place: plan[0].Place, Why: "too many conditions depend on commands"}
+			return nil, &Error{SourceLine: plan[0].SourceLine, Why: "too many conditions depend on commands"}
 		}
 		plan[len(plan)-1].holds = false
 	}
@@ -117,7 +117,7 @@ func Evaluate(m *Machine, files ...string) ([]*Outcome, error) {
 // status is the exit status of a command.
 type status struct {
 	ok      bool
-	unknown *Place // the command whose status is unknown; nil if the status is certain
+	unknown *SourceLine // the command whose status is unknown; nil if the status is certain
 }
 
 var succeeded = status{ok: true}
@@ -137,15 +137,15 @@ type run struct {
 	err          error
 }
 
-func (r *run) locate(n syntax.Node) Place {
+func (r *run) locate(n syntax.Node) SourceLine {
 	from, to := min(int(n.Pos().Offset()), len(r.text)), min(int(n.End().Offset()), len(r.text))
 	text, _, _ := strings.Cut(r.text[from:max(from, to)], "\n")
-	return Place{r.file, int(n.Pos().Line()), text}
+	return SourceLine{r.file, int(n.Pos().Line()), text}
 }
 
-func (r *run) fail(at Place, why string) {
+func (r *run) fail(at SourceLine, why string) {
 	if r.err == nil {
-		r.err = &Error{Place: at, Why: why}
+		r.err = &Error{SourceLine: at, Why: why}
 	}
 }
 
@@ -168,13 +168,13 @@ func (r *run) evaluateCondition(s status) bool {
 }
 
 // source evaluates a file. If the file does not exist, only the command fails, and the evaluation continues.
-func (r *run) source(file string, at Place) status {
+func (r *run) source(file string, at SourceLine) status {
 	b, err := r.machine.Read(file)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return status{}
 	case err != nil:
-		r.err = cmp.Or[error](r.err, &Error{Place: at, Why: err.Error(), Cause: err})
+		r.err = cmp.Or[error](r.err, &Error{SourceLine: at, Why: err.Error(), Cause: err})
 		return status{}
 	case r.depth == depthMax:
 		r.fail(at, "the files include each other")
@@ -183,7 +183,7 @@ func (r *run) source(file string, at Place) status {
 	text := strings.ReplaceAll(string(b), "\r\n", "\n")
 	script, err := syntax.NewParser().Parse(strings.NewReader(text), "")
 	if err != nil {
-		at, why := Place{File: file}, err.Error()
+		at, why := SourceLine{File: file}, err.Error()
 		if wrong, is := errors.AsType[syntax.ParseError](err); is {
 			at.Line, why = int(wrong.Pos.Line()), wrong.Text
 		}

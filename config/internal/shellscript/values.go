@@ -17,7 +17,7 @@ func isKnown(text string) bool  { return !strings.ContainsFunc(text, isPlacehold
 
 // Value returns a variable's value at the end. It can contain placeholders.
 func (o *Outcome) Value(name string) string {
-	value, _ := o.lookUp(name, Place{Text: "$" + name})
+	value, _ := o.lookUp(name, SourceLine{Text: "$" + name})
 	return value
 }
 
@@ -33,7 +33,7 @@ func (o *Outcome) Exported(name string) bool {
 
 // Unknown returns the text before the first placeholder in the given value, and the place in a script that the
 // placeholder stands for. That place is nil if the value has no placeholder.
-func (o *Outcome) Unknown(value string) (before string, cause *Place) {
+func (o *Outcome) Unknown(value string) (before string, cause *SourceLine) {
 	at := strings.IndexFunc(value, isPlaceholder)
 	if at < 0 {
 		return value, nil
@@ -41,16 +41,16 @@ func (o *Outcome) Unknown(value string) (before string, cause *Place) {
 	if c, _ := utf8.DecodeRuneInString(value[at:]); int(c-firstPlaceholder) < len(o.unknown) {
 		return value[:at], &o.unknown[c-firstPlaceholder]
 	}
-	return value[:at], &Place{Text: value} // the script itself contains a private-use character
+	return value[:at], &SourceLine{Text: value} // the script itself contains a private-use character
 }
 
 // placeholder returns a new placeholder for the unknown text that comes from the given place.
-func (o *Outcome) placeholder(at Place) string {
+func (o *Outcome) placeholder(at SourceLine) string {
 	o.unknown = append(o.unknown, at)
 	return string(rune(min(firstPlaceholder+len(o.unknown)-1, lastPlaceholder)))
 }
 
-func (o *Outcome) lookUp(name string, at Place) (value string, set bool) {
+func (o *Outcome) lookUp(name string, at SourceLine) (value string, set bool) {
 	if v, assigned := o.variables[name]; assigned {
 		if v == nil {
 			return "", false
@@ -70,7 +70,7 @@ func isSetByShell(name string) bool {
 		strings.Contains(" _ EUID HOSTNAME HOSTTYPE LINENO MACHTYPE OSTYPE PPID PWD RANDOM SECONDS SHLVL UID ", " "+name+" ")
 }
 
-func (r *run) set(name, value string, at Place) {
+func (r *run) set(name, value string, at SourceLine) {
 	if len(value) > valueBytesMax {
 		r.fail(at, "the value is too long")
 		return
@@ -84,7 +84,7 @@ func (r *run) set(name, value string, at Place) {
 // environment lets package expand read and write the variables for a word.
 type environment struct {
 	*run
-	at Place
+	at SourceLine
 }
 
 func (e environment) Get(name string) expand.Variable {

@@ -64,7 +64,7 @@ func (r *run) prepareParts(parts []syntax.WordPart, q quoting) (prepared []synta
 }
 
 // forgetAssigned marks as unknown each variable that the expansions assign, as ${a:=b} and $((a++)) do.
-func (r *run) forgetAssigned(expansions syntax.Node, at Place) {
+func (r *run) forgetAssigned(expansions syntax.Node, at SourceLine) {
 	syntax.Walk(expansions, func(n syntax.Node) bool {
 		switch n := n.(type) {
 		case *syntax.CmdSubst, *syntax.ProcSubst:
@@ -201,7 +201,7 @@ func hasBackslash(part syntax.WordPart) (found bool) {
 }
 
 // canExpand reports whether package expand gives the same value for a part as bash, apart from the placeholders in its variables.
-func (r *run) canExpand(part syntax.WordPart, q quoting, at Place) bool {
+func (r *run) canExpand(part syntax.WordPart, q quoting, at SourceLine) bool {
 	switch p := part.(type) {
 	case *syntax.Lit:
 		return q != inQuotedDefault || quotedEscapes.MatchString(p.Value) && !strings.HasPrefix(p.Value, "~")
@@ -217,7 +217,7 @@ func (r *run) canExpand(part syntax.WordPart, q quoting, at Place) bool {
 	return false
 }
 
-func (r *run) canExpandParameter(p *syntax.ParamExp, at Place) bool {
+func (r *run) canExpandParameter(p *syntax.ParamExp, at SourceLine) bool {
 	if p.Param == nil || p.Excl || p.Index != nil {
 		return false
 	}
@@ -267,7 +267,7 @@ var escapedPunctuation = regexp.MustCompile(`\\[/ .,:="-]`)
 
 // plainText returns a pattern or a replacement with each escaped punctuation character replaced by "_". The result
 // 'plain' reports whether the text is known, and has no special quoting.
-func (r *run) plainText(w *syntax.Word, at Place) (text string, plain bool) {
+func (r *run) plainText(w *syntax.Word, at SourceLine) (text string, plain bool) {
 	if w == nil {
 		return "", true
 	}
@@ -317,7 +317,7 @@ func isDecimal(x syntax.ArithmExpr) bool {
 
 // isPlainArithmetic reports whether an expression only computes with decimal numbers. Its variables must hold such
 // numbers too, or be empty, because bash would evaluate any other value as a further expression.
-func (r *run) isPlainArithmetic(x syntax.ArithmExpr, at Place) bool {
+func (r *run) isPlainArithmetic(x syntax.ArithmExpr, at SourceLine) bool {
 	switch x := x.(type) {
 	case *syntax.ParenArithm:
 		return r.isPlainArithmetic(x.X, at)
@@ -338,7 +338,7 @@ func (r *run) isPlainArithmetic(x syntax.ArithmExpr, at Place) bool {
 	return false
 }
 
-func (r *run) isPlainNumber(w *syntax.Word, at Place) bool {
+func (r *run) isPlainNumber(w *syntax.Word, at SourceLine) bool {
 	if name := w.Lit(); syntax.ValidName(name) {
 		value, _ := r.lookUp(name, at)
 		return value == "" || decimal.MatchString(strings.TrimPrefix(value, "-"))

@@ -16,16 +16,16 @@ func accessRuleFindings(servers []Server) (findings []Finding) {
 		case own == reference.accessRules():
 			continue
 		case own != "":
-			evidence = fmt.Sprintf("its access rules have the fingerprint %s, and those of server %d have %s", own, reference.Number, reference.accessRules())
+			evidence = fmt.Sprintf("its access rules have the fingerprint %s, and those of server %d have %s", own, reference.ID, reference.accessRules())
 		case s.IsZooKeeper():
-			evidence = fmt.Sprintf("it runs %s, which cannot apply the access rules of server %d", s.Release(), reference.Number)
+			evidence = fmt.Sprintf("it runs %s, which cannot apply the access rules of server %d", s.Release(), reference.ID)
 		case s.Self != nil:
-			evidence = fmt.Sprintf("it has no access rules, but server %d has", reference.Number)
+			evidence = fmt.Sprintf("it has no access rules, but server %d has", reference.ID)
 		default:
 			continue // it has not answered, so its rules are unknown
 		}
 		f := Find(RulesDiffer, evidence)
-		f.Server = s.Number
+		f.Server = s.ID
 		f.Address = s.Address
 		findings = append(findings, f)
 	}

@@ -14,7 +14,7 @@ func TestServersWithOtherAccessRulesAreNamed(t *testing.T) {
 	}
 	withGuest := with("a")
 	withGuest.Role = "leader"
-	withGuest.Guests = []Server{{Number: 7, Self: &Self{}}}
+	withGuest.Guests = []Server{{ID: 7, Self: &Self{}}}
 	for _, c := range []struct {
 		servers []Server
 		want    []string
@@ -27,7 +27,7 @@ func TestServersWithOtherAccessRulesAreNamed(t *testing.T) {
 		{[]Server{with("a"), {Version: "3.8.4-abc"}}, []string{"2: it runs ZooKeeper 3.8.4"}},
 	} {
 		for i := range c.servers {
-			c.servers[i].Number = uint32(i + 1)
+			c.servers[i].ID = uint32(i + 1)
 		}
 		var got []string
 		for _, f := range Diagnose(c.servers).Findings {

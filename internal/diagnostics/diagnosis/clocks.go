@@ -42,8 +42,8 @@ func clockFindings(servers []Server) (findings []Finding) {
 			direction = "behind"
 		}
 		// The difference is rounded, so that the text stays the same from one query to the next.
-		f := Find(ClockDiffers, fmt.Sprintf("its clock is about %s %s that of server %d", difference.Abs().Round(10*time.Second), direction, reference.Number))
-		f.Server = s.Number
+		f := Find(ClockDiffers, fmt.Sprintf("its clock is about %s %s that of server %d", difference.Abs().Round(10*time.Second), direction, reference.ID))
+		f.Server = s.ID
 		f.Address = s.Address
 		findings = append(findings, f)
 	}

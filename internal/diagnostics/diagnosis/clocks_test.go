@@ -11,10 +11,10 @@ import (
 func TestServersWithOtherClocksAreNamed(t *testing.T) {
 	asked := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
 	findings := func(took time.Duration, ahead ...time.Duration) (texts []string) {
-		servers := []Server{{Number: 9, Clock: CompareClock(&Self{}, asked, asked)}} // of an earlier version
+		servers := []Server{{ID: 9, Clock: CompareClock(&Self{}, asked, asked)}} // of an earlier version
 		for i, by := range ahead {
 			clock := CompareClock(&Self{TimeMs: asked.Add(by).UnixMilli()}, asked, asked.Add(took))
-			servers = append(servers, Server{Number: uint32(i + 1), Clock: clock})
+			servers = append(servers, Server{ID: uint32(i + 1), Clock: clock})
 		}
 		for _, f := range Diagnose(servers).Findings {
 			if f.Code == ClockDiffers {

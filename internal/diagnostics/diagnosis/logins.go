@@ -16,12 +16,12 @@ func loginFindings(servers []Server) (findings []Finding) {
 		case mode == nil:
 			continue
 		case *mode != *reference.realms():
-			evidence = fmt.Sprintf("it %s, but server %d %s", mode, reference.Number, reference.realms())
+			evidence = fmt.Sprintf("it %s, but server %d %s", mode, reference.ID, reference.realms())
 		default:
 			continue
 		}
 		f := Find(LoginsDiffer, evidence)
-		f.Server = s.Number
+		f.Server = s.ID
 		f.Address = s.Address
 		findings = append(findings, f)
 	}

@@ -10,9 +10,9 @@ import (
 
 func TestServerWithOtherLoginsIsNamed(t *testing.T) {
 	named := func(modes ...realms.Mode) (numbers []uint32) {
-		servers := []Server{{Number: 8}, {Number: 9, Self: &Self{}}} // one is down, and one runs an earlier release
+		servers := []Server{{ID: 8}, {ID: 9, Self: &Self{}}} // one is down, and one runs an earlier release
 		for i, mode := range modes {
-			servers = append(servers, Server{Number: uint32(i + 1), Self: &Self{Realms: &mode}})
+			servers = append(servers, Server{ID: uint32(i + 1), Self: &Self{Realms: &mode}})
 		}
 		for _, f := range Diagnose(servers).Findings {
 			if f.Code == LoginsDiffer {

@@ -25,9 +25,9 @@ func requirementFindings(servers []Server) (findings []Finding) {
 			if len(missing) == 0 {
 				continue
 			}
-			evidence := fmt.Sprintf("unlike server %d, it admits clients without %s", other.Number, strings.Join(missing, ", or without "))
+			evidence := fmt.Sprintf("unlike server %d, it admits clients without %s", other.ID, strings.Join(missing, ", or without "))
 			f := Find(RequirementsDiffer, evidence)
-			f.Server = s.Number
+			f.Server = s.ID
 			f.Address = s.Address
 			findings = append(findings, f)
 			break

@@ -28,7 +28,7 @@ func TestServersThatRequireLessAreNamed(t *testing.T) {
 		{encrypted, with(wire.ClientRules{TLS: true, Certificate: true}), "1: unlike server 2, it admits clients without a certificate"},
 	} {
 		got := ""
-		for _, f := range Diagnose([]Server{{Number: 1, Self: c.first}, {Number: 2, Self: c.second}}).Findings {
+		for _, f := range Diagnose([]Server{{ID: 1, Self: c.first}, {ID: 2, Self: c.second}}).Findings {
 			if f.Code == RequirementsDiffer {
 				got += fmt.Sprintf("%d: %s", f.Server, f.Evidence)
 			}

@@ -96,7 +96,7 @@ const (
 
 // Server holds a server's replies, or the reason why it did not reply. The server may be a ZooKeeper.
 type Server struct {
-	Number  uint32 // 0 if unknown
+	ID      uint32 // 0 if unknown
 	IsZero  bool   // the caller's node table gives it the number 0
 	Address string
 	Role    role.Role
@@ -205,7 +205,7 @@ func UnreachedLeader(servers []Server) *Server {
 	for i := range servers {
 		s := &servers[i]
 		mayRun := s.Role == Unknown || s.Role == Down && s.Failure != nil && s.Failure.Code != ServerDown
-		if s.Number == followed && mayRun {
+		if s.ID == followed && mayRun {
 			return s
 		}
 	}

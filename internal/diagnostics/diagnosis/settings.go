@@ -16,12 +16,12 @@ func settingFindings(servers []Server) (findings []Finding) {
 		for _, key := range slices.Sorted(maps.Keys(s.Self.Settings)) {
 			own, reference := s.Self.Settings[key], serverWithCommonValue(known, key)
 			if common := reference.Self.Settings[key]; own != common {
-				differences = append(differences, fmt.Sprintf("%s = %s (server %d: %s)", key, own, reference.Number, common))
+				differences = append(differences, fmt.Sprintf("%s = %s (server %d: %s)", key, own, reference.ID, common))
 			}
 		}
 		if len(differences) > 0 {
 			f := Find(SettingsDiffer, "it has "+strings.Join(differences, ", "))
-			f.Server = s.Number
+			f.Server = s.ID
 			f.Address = s.Address
 			findings = append(findings, f)
 		}

@@ -10,7 +10,7 @@ import (
 
 func TestDifferentLimitsAreANotice(t *testing.T) {
 	with := func(number uint32, r role.Role, settings map[string]string) Server {
-		return Server{Number: number, Role: r, Self: &Self{Settings: settings}}
+		return Server{ID: number, Role: r, Self: &Self{Settings: settings}}
 	}
 	verdict := Diagnose([]Server{
 		with(1, role.Leader, map[string]string{"skip_acl": "true", "max_connections": "0", "only_here": "1"}),

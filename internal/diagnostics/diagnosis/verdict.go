@@ -59,7 +59,7 @@ func Diagnose(servers []Server) Verdict {
 			if f.Code == VotersMissing {
 				f = besideServingCluster(f, s, servers)
 			}
-			f.Server = s.Number
+			f.Server = s.ID
 			f.Address = s.Address
 			findings = append(findings, f)
 		}
@@ -88,7 +88,7 @@ func withGuests(servers []Server, leader *Server) []Server {
 	}
 	all := slices.Clone(servers)
 	for _, guest := range leader.Guests {
-		if !slices.ContainsFunc(servers, func(s Server) bool { return s.Number == guest.Number }) {
+		if !slices.ContainsFunc(servers, func(s Server) bool { return s.ID == guest.ID }) {
 			all = append(all, guest)
 		}
 	}
@@ -134,7 +134,7 @@ func splitClusterFindings(servers []Server) (findings []Finding) {
 		}
 		clusters[s.Self.Cluster] = true
 		f := Find(TwoClusters, "it serves the cluster "+s.Self.Cluster)
-		f.Server = s.Number
+		f.Server = s.ID
 		f.Address = s.Address
 		findings = append(findings, f)
 	}
@@ -183,7 +183,7 @@ func serverFindings(s, leader *Server) (findings []Finding) {
 	if slices.ContainsFunc(findings, explainsDoubt) {
 		return findings
 	}
-	if doubt := leader.Doubt(s.Number); doubt != "" {
+	if doubt := leader.Doubt(s.ID); doubt != "" {
 		findings = append(findings, Find(NotInSync, "the leader reports that it "+doubt))
 	}
 	return findings
@@ -200,8 +200,8 @@ func closedPortFindings(s *Server, servers []Server) (findings []Finding) {
 		if other.Self == nil || other.Foreign {
 			continue
 		}
-		if text := other.Self.Unreached[s.Number]; text != "" {
-			findings = append(findings, Find(NoService, fmt.Sprintf("server %d %s", other.Number, text)))
+		if text := other.Self.Unreached[s.ID]; text != "" {
+			findings = append(findings, Find(NoService, fmt.Sprintf("server %d %s", other.ID, text)))
 		}
 	}
 	return findings

@@ -14,7 +14,7 @@ import (
 func healthy() []Server {
 	var servers []Server
 	for i, r := range []role.Role{role.Leader, role.Follower, role.Follower} {
-		servers = append(servers, Server{Number: uint32(i + 1), Role: r, Self: &Self{Figures: &Figures{}}})
+		servers = append(servers, Server{ID: uint32(i + 1), Role: r, Self: &Self{Figures: &Figures{}}})
 	}
 	servers[0].Self.Members = []string{"server.1=a:1:2", "server.2=b:1:2", "server.3=c:1:2"}
 	servers[0].Self.Margin = &wire.Margin{Spare: 1, Summary: "summary", Servers: []wire.StopVerdict{{Number: 1}, {Number: 2}, {Number: 3}}}
@@ -27,7 +27,7 @@ func observe(s *Server, code Code) {
 
 func makeSilent(s *Server) {
 	failure := Find(NoAnswer, "does not answer")
-	*s = Server{Number: s.Number, Role: Down, Failure: &failure}
+	*s = Server{ID: s.ID, Role: Down, Failure: &failure}
 }
 
 func markThirdOutOfSync(s []Server) {

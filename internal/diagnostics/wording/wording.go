@@ -66,10 +66,10 @@ func explainFile(err error, file *fs.PathError) string {
 	// Go calls standard output /dev/stdout even if it is redirected, so the path says nothing about the disk.
 	case file.Path == "/dev/stdout":
 		return ""
-	case errno.LacksSpace(err) && file.Op == "preallocate":
+	case errno.IsDiskFull(err) && file.Op == "preallocate":
 		return fmt.Sprintf("the disk of %s has no space for the next part of the log, which takes segment_bytes (64 MiB by default); "+
 			"free some space and try again", filepath.Dir(file.Path))
-	case errno.LacksSpace(err):
+	case errno.IsDiskFull(err):
 		return fmt.Sprintf("the disk of %s is full; free some space and try again", filepath.Dir(file.Path))
 	case errno.Is(err, syscall.EROFS):
 		return fmt.Sprintf("the file system of %s is read-only. Linux makes it so after an error of the disk, which dmesg shows; "+

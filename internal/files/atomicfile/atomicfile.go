@@ -30,12 +30,12 @@ type FS[F File] interface {
 }
 
 // WriteFile replaces a file in the real file system. The umask applies to the mode. It succeeds even if the directory
-// does not support syncing.
+// does not support fsyncing.
 func WriteFile(name string, data []byte, mode fs.FileMode) error {
 	return WriteIn(system{mode}, name, data)
 }
 
-// Remove removes a file if it exists. It then syncs the directory, so that no crash brings the file back.
+// Remove removes a file if it exists. It then fsyncs the directory, so that no crash brings the file back.
 func Remove(name string) error {
 	err := os.Remove(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -87,7 +87,7 @@ func (system) SyncDir(dir string) error {
 	if err == nil {
 		err = errors.Join(d.Sync(), d.Close())
 	}
-	if errno.CannotSync(err) {
+	if errno.IsFsyncUnsupported(err) {
 		return nil
 	}
 	return err

@@ -1,5 +1,5 @@
 package memberlist
 
-// HelperNumbers is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
+// FirstTransientID is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
 // above the numbers of members.
-const HelperNumbers = 2_000_000_000
+const FirstTransientID = 2_000_000_000

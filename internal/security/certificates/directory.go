@@ -15,7 +15,7 @@ const (
 )
 
 // InDirectory returns a server's files in dir, which is a Kubernetes secret or was written by 'zabkeeper cert'. In the second case,
-// the certificate is serverFile, which contains its key.
+// the certificate is ownCertificateFile, which contains its key.
 func InDirectory(dir, serverFile string) Options {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	lacks := func(name string) bool {

@@ -28,8 +28,8 @@ type Order struct {
 
 // Server is a server that gets a certificate.
 type Server struct {
-	Number uint32
-	Host   string
+	ID   uint32
+	Host string
 }
 
 // Plan is what Make must do for an Order.
@@ -151,12 +151,12 @@ func (o Order) onlyMissing(requests []Request) ([]Request, error) {
 func (o Order) requests(issued []Request, hasServers bool) (all []Request) {
 	servers := o.Servers
 	if len(servers) == 0 && !hasServers {
-		servers = []Server{{Number: 1, Host: "127.0.0.1"}}
+		servers = []Server{{ID: 1, Host: "127.0.0.1"}}
 	}
 	for _, s := range servers {
 		all = append(all, Request{
-			File:  ServerFile(s.Number),
-			Name:  fmt.Sprintf("server %d", s.Number),
+			File:  ServerFile(s.ID),
+			Name:  fmt.Sprintf("server %d", s.ID),
 			Hosts: []string{s.Host, "localhost", "127.0.0.1", "::1"},
 		})
 	}

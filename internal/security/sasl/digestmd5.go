@@ -79,9 +79,9 @@ func (d *DigestMD5) Outdated(login Conversation) (outdated, accepted bool) {
 	return !known || password != s.password, known && hasOld && old == s.password
 }
 
-// Lacks reports whether a completed login used a password of a user whom d does not have. The login may belong to any
+// IsUnknownUser reports whether a completed login used a password of a user whom d does not have. The login may belong to any
 // mechanism. Both d and the login may be nil.
-func (d *DigestMD5) Lacks(login Conversation) bool {
+func (d *DigestMD5) IsUnknownUser(login Conversation) bool {
 	s, is := login.(*digestServer)
 	if !is || s.phase != digestComplete {
 		return false

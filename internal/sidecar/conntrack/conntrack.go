@@ -55,9 +55,9 @@ type Ledger struct {
 }
 
 // Offer returns the connect request for a client that has just connected.
-func Offer(request wire.ConnectRequest) []byte { return hello(request, resume.Place{}) }
+func Offer(request wire.ConnectRequest) []byte { return hello(request, resume.Checkpoint{}) }
 
-func hello(request wire.ConnectRequest, from resume.Place) []byte {
+func hello(request wire.ConnectRequest, from resume.Checkpoint) []byte {
 	request.HasReadOnly = true
 	return wire.EndFrame(from.Append(request.Append(wire.BeginFrame(nil))), 0)
 }

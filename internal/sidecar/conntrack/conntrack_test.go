@@ -257,14 +257,14 @@ func TestOnlyTheSameSessionIsAccepted(t *testing.T) {
 		answer.HasReadOnly = true
 		return wire.EndFrame(append(answer.Append(wire.BeginFrame(nil)), rest...), 0)
 	}
-	place := resume.Place{Position: 110, Attached: 110}.Append(nil)
+	place := resume.Checkpoint{Position: 110, Attached: 110}.Append(nil)
 	require.False(t, c.Greet(frameOf(wire.ConnectResponse{}, nil)), "a refusal")
 	require.False(t, c.Greet(frameOf(wire.ConnectResponse{TimeoutMs: timeoutMs, SessionID: opened}, nil)), "an older server")
 	require.False(t, c.Greet(frameOf(wire.ConnectResponse{TimeoutMs: timeoutMs / 2, SessionID: opened}, place)), "a shorter timeout")
 	require.True(t, c.Greet(greeting(110)))
 
 	require.Equal(t, None, c.lose())
-	require.True(t, bytes.HasSuffix(c.Hello(), resume.Place{Position: opened, Attached: 110}.Append(nil)))
+	require.True(t, bytes.HasSuffix(c.Hello(), resume.Checkpoint{Position: opened, Attached: 110}.Append(nil)))
 }
 
 func TestLongReplyWaitsUntilItIsComplete(t *testing.T) {

@@ -81,7 +81,7 @@ func (l *Ledger) Lose(nowMs int64) (untilMs int64, end Reason) {
 func (l *Ledger) Hello() []byte {
 	request := l.session
 	request.LastZxidSeen = max(l.progress.position, l.terms.Attached)
-	return hello(request, resume.Place{Position: l.progress.position, Attached: l.terms.Attached})
+	return hello(request, resume.Checkpoint{Position: l.progress.position, Attached: l.terms.Attached})
 }
 
 // Greet processes a server's reply to Hello, and reports whether that server has taken over the session. If it has not,

@@ -3,12 +3,12 @@
 //
 // Contract.
 //
-//   - The balancer appends a Place to each connect request. The Place is empty for a client that has just connected. A
+//   - The balancer appends a Checkpoint to each connect request. The Checkpoint is empty for a client that has just connected. A
 //     server that supports the extension appends its Terms to its reply. Other servers ignore the appended bytes.
-//   - A server that cannot resume from a Place replies as if the session had expired. It leaves the session where it
+//   - A server that cannot resume from a Checkpoint replies as if the session had expired. It leaves the session where it
 //     is, unless it learns that it cannot resume only after it has attached the session to itself.
 //   - Otherwise the balancer repeats the client's logins, and sends one setWatches2 with the watches that the client
-//     had at the Place. Before its reply, the server sends the events and the receipts that the client lacks, in order.
+//     had at the Checkpoint. Before its reply, the server sends the events and the receipts that the client lacks, in order.
 //     A receipt is the result of a write from an earlier connection.
 //   - A write without a receipt was not applied, and never will be, because the session has moved.
 //   - Before a server sends anything that gives the connection state which no other server knows, it sends XidStay. So
@@ -41,8 +41,8 @@ const (
 	RefusedAtLimit
 )
 
-// Place says where a connection is in the history of the cluster.
-type Place struct {
+// Checkpoint says where a connection is in the history of the cluster.
+type Checkpoint struct {
 	Position int64 // the client has the replies to its writes and its events up to this zxid
 	Attached int64 // the zxid that gave the session to the balancer's latest connection
 }
@@ -50,16 +50,16 @@ type Place struct {
 const tag = "carry"
 
 // Append appends the place to a connect request or to its reply. Both must end with the read-only byte.
-func (p Place) Append(dst []byte) []byte {
+func (p Checkpoint) Append(dst []byte) []byte {
 	dst = append(dst, tag...)
 	return wire.AppendLong(wire.AppendLong(dst, p.Position), p.Attached)
 }
 
 // Decode reads the bytes after the read-only byte.
-func Decode(rest []byte) (p Place, found bool) {
+func Decode(rest []byte) (p Checkpoint, found bool) {
 	rest, found = bytes.CutPrefix(rest, []byte(tag))
 	if !found {
-		return Place{}, false
+		return Checkpoint{}, false
 	}
 	r := wire.NewReader(rest)
 	p.Position = r.Long()
@@ -69,21 +69,21 @@ func Decode(rest []byte) (p Place, found bool) {
 
 // Terms is what a server that supports this extension appends to its connect reply.
 type Terms struct {
-	Place
+	Checkpoint
 	// Heartbeats is true if the server sends XidPosition about every two seconds even if nothing has changed.
 	Heartbeats bool
 }
 
 // Append appends the terms to a connect reply.
 func (t Terms) Append(dst []byte) []byte {
-	dst = wire.AppendBool(t.Place.Append(dst), true) // a reserved byte, which keeps the position of the next one
+	dst = wire.AppendBool(t.Checkpoint.Append(dst), true) // a reserved byte, which keeps the position of the next one
 	return wire.AppendBool(dst, t.Heartbeats)
 }
 
 // DecodeTerms reads the bytes after the read-only byte of a connect reply.
 func DecodeTerms(rest []byte) (t Terms, found bool) {
 	const placeBytes = len(tag) + 16
-	t.Place, found = Decode(rest)
+	t.Checkpoint, found = Decode(rest)
 	t.Heartbeats = found && len(rest) > placeBytes+1 && rest[placeBytes+1] != 0
 	return t, found
 }

@@ -7,11 +7,11 @@ import (
 )
 
 func TestEarlierServersPromiseNoHeartbeats(t *testing.T) {
-	place := Place{Position: 2, Attached: 1}
-	current := Terms{Place: place, Heartbeats: true}
+	place := Checkpoint{Position: 2, Attached: 1}
+	current := Terms{Checkpoint: place, Heartbeats: true}
 	for want, encoded := range map[Terms][]byte{
-		{Place: place}: place.Append(nil),
-		current:        current.Append(nil),
+		{Checkpoint: place}: place.Append(nil),
+		current:             current.Append(nil),
 	} {
 		got, found := DecodeTerms(encoded)
 		require.True(t, found)

@@ -43,12 +43,12 @@ func NotADirectory(err error) bool {
 	return errors.Is(err, syscall.ENOTDIR) && !errors.Is(err, fs.ErrNotExist)
 }
 
-// CannotSync reports whether the sync of a directory has failed because it is not possible there, and not because of the disk: the
+// IsFsyncUnsupported reports whether the fsync of a directory has failed because it is not possible there, and not because of the disk: the
 // user may not read the directory, or its file system has no such operation, like autofs and squashfs.
-func CannotSync(err error) bool {
+func IsFsyncUnsupported(err error) bool {
 	return errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || Is(err, syscall.EINVAL) || Is(err, syscall.EROFS)
 }
 
-// LacksSpace reports whether the disk is full, or a quota is used up. Some volumes, such as those of CephFS and ZFS,
+// IsDiskFull reports whether the disk is full, or a quota is used up. Some volumes, such as those of CephFS and ZFS,
 // report only the latter.
-func LacksSpace(err error) bool { return Is(err, syscall.ENOSPC) || Is(err, syscall.EDQUOT) }
+func IsDiskFull(err error) bool { return Is(err, syscall.ENOSPC) || Is(err, syscall.EDQUOT) }

@@ -56,11 +56,11 @@ func (c *client) CloseWrite()              { c.Close() }
 func (c *client) Close()                   { must(io.ErrClosedPipe) }
 func (c *client) Wake()                    { c.wake() }
 func (c *client) Forward([]byte, []string) {}
-func (c *client) Recall()                  {}
+func (c *client) StopForwarding()          {}
 
-// ask passes requests to the server, whose event loop then steps if it was woken. The log writers do not run until
+// sendRequests passes requests to the server, whose event loop then steps if it was woken. The log writers do not run until
 // finish is called.
-func (c *client) ask(requests []byte, count int) {
+func (c *client) sendRequests(requests []byte, count int) {
 	c.unread = requests
 	c.waiting += count
 	c.wake()
@@ -70,11 +70,11 @@ func (c *client) ask(requests []byte, count int) {
 	}
 }
 
-// finish runs the cluster until all clients have their replies. Each pass advances the virtual clock by the given
+// awaitReplies runs the cluster until all clients have their replies. Each pass advances the virtual clock by the given
 // duration.
-func finish(all []*client, took time.Duration) {
+func awaitReplies(all []*client, took time.Duration) {
 	for range 10_000 {
-		settle()
+		runUntilIdle()
 		now += took
 		if !slices.ContainsFunc(all, func(c *client) bool { return c.waiting > 0 }) {
 			return
@@ -90,6 +90,6 @@ func connect(s *server) *client {
 	c.conn = s.clients.Open(c, auth.Connection{Address: "127.0.0.1"}, "127.0.0.1:1")
 	tasks = append(tasks, &c.task)
 	hello := wire.ConnectRequest{TimeoutMs: 30_000, Password: make([]byte, wire.PasswordBytes)}
-	c.ask(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0), 1)
+	c.sendRequests(wire.EndFrame(hello.Append(wire.BeginFrame(nil)), 0), 1)
 	return c
 }

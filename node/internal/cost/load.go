@@ -41,7 +41,7 @@ func (l *load) prepare() {
 	for i := range l.connections {
 		l.clients = append(l.clients, connect(servers[i%len(servers)]))
 	}
-	finish(l.clients, time.Millisecond)
+	awaitReplies(l.clients, time.Millisecond)
 
 	var creates []byte
 	for _, parent := range l.parents() {
@@ -50,8 +50,8 @@ func (l *load) prepare() {
 	for n := range znodes {
 		creates = appendRequest(creates, wire.OpCreate, l.path(n), 0)
 	}
-	l.clients[0].ask(creates, znodes+len(l.parents()))
-	finish(l.clients, time.Millisecond)
+	l.clients[0].sendRequests(creates, znodes+len(l.parents()))
+	awaitReplies(l.clients, time.Millisecond)
 
 	random := rand.New(rand.NewPCG(2, 2))
 	l.batches = make([][]byte, variants*l.connections)
@@ -85,9 +85,9 @@ func (l *load) appendRandom(dst []byte, client int, random *rand.Rand) []byte {
 func (l *load) run(rounds int) {
 	for n := range rounds {
 		for i, c := range l.clients {
-			c.ask(l.batches[n%variants*l.connections+i], l.inFlight)
+			c.sendRequests(l.batches[n%variants*l.connections+i], l.inFlight)
 		}
-		finish(l.clients, time.Duration(l.connections*l.inFlight)*10*time.Microsecond)
+		awaitReplies(l.clients, time.Duration(l.connections*l.inFlight)*10*time.Microsecond)
 	}
 }
 

@@ -39,7 +39,7 @@ func main() {
 		servers = append(servers, start(id))
 	}
 	for ; now < 2*time.Second; now += 5 * time.Millisecond {
-		settle()
+		runUntilIdle()
 	}
 	discard = true
 	l.prepare()

@@ -33,8 +33,8 @@ func (t *task) run() (ran bool) {
 	return ran
 }
 
-// settle runs the tasks until none has work.
-func settle() {
+// runUntilIdle runs the tasks until none has work.
+func runUntilIdle() {
 	for again := true; again; {
 		again = false
 		for i := 0; i < len(tasks); i++ { // a task may start others

@@ -23,24 +23,24 @@ func (s *server) hello() peer.Hello {
 		Server:      s.id,
 		Incarnation: s.incarnation(),
 		TableHash:   1,
-		Progress:    s.engine.Progress(),
-		Boot:        roster.RunNumber(s.disk.Boot(), 0),
-		Row:         row(s.id).Line(),
+		Progress:    s.engine.DurableProgress(),
+		Boot:        roster.NewRunID(s.disk.BootCount(), 0),
+		ServerLine:  serverLine(s.id).Line(),
 	}
 }
 
 func (s *server) greet(h peer.Hello) {
-	_, err := s.engine.Greet(&h)
+	_, err := s.engine.CheckHello(&h)
 	must(err)
-	s.engine.PeerHello(h)
+	s.engine.OnPeerHello(h)
 }
 
-// call exchanges the hellos of a new connection.
-func (s *server) call(to *server, follows bool) {
+// connectTo exchanges the hellos of a new connection.
+func (s *server) connectTo(to *server, follows bool) {
 	call, answer := s.hello(), to.hello()
 	call.Follows, answer.Dialled = follows, true
 	if !follows {
-		answer.ServerAddress = row(to.id).ElectionAddress()
+		answer.ElectionAddress = serverLine(to.id).ElectionAddress()
 	}
 	to.greet(call)
 	s.greet(answer)
@@ -49,7 +49,7 @@ func (s *server) call(to *server, follows bool) {
 func (s *server) SendElection(to zxid.ServerID, sent *election.Message) {
 	if !s.greeted[to] {
 		s.greeted[to] = true
-		s.call(servers[to-1], false)
+		s.connectTo(servers[to-1], false)
 	}
 	m := *sent
 	calls.frames++
@@ -60,7 +60,7 @@ var lastLink zab.LinkID
 
 func (s *server) Dial(id zxid.ServerID) {
 	to := servers[id-1]
-	s.call(to, true)
+	s.connectTo(to, true)
 	lastLink++
 	s.links[lastLink], to.links[lastLink] = to, s
 	s.engine.LinkUp(lastLink, id, to.incarnation())
@@ -90,7 +90,7 @@ func (s *server) Send(id zab.LinkID, messages []zab.Message) {
 		received = append(received, &m)
 	}
 	calls.frames++
-	to.engine.Messages(id, received)
+	to.engine.OnMessages(id, received)
 }
 
 func (s *server) SendNow(id zab.LinkID, m []zab.Message) { s.Send(id, m) }
@@ -101,6 +101,6 @@ func (s *server) SendSnapshot(zab.LinkID, zxid.Zxid, io.ReaderAt, int64, func(er
 
 func (s *server) Peers() []addressing.Contact         { return s.peers }
 func (s *server) SetPeers(peers []addressing.Contact) { s.peers = peers }
-func (s *server) Hears(id zxid.ServerID) bool         { return servers[id-1].greeted[s.id] }
+func (s *server) IsConnected(id zxid.ServerID) bool   { return servers[id-1].greeted[s.id] }
 
-func (s *server) KeepOpen(zxid.ServerID) {}
+func (s *server) SendKeepAlive(zxid.ServerID) {}

@@ -32,7 +32,7 @@ func TestTallyFlushesWhenTheNamespaceChanges(t *testing.T) {
 }
 
 func TestOnlyTheLatestFullQuotasAreKept(t *testing.T) {
-	var q FullQuotas
+	var q ExceededQuotas
 	for i := range 2 * fullQuotasMax {
 		q.Add(fmt.Sprint("/", i), time.Duration(i))
 	}

@@ -43,7 +43,7 @@ func All() []Metric { return all }
 // argument, so that the metric adds no exported name.
 func declare(name string, field func(*Counters) *atomic.Uint64) Metric {
 	index := len(all)
-	invariant.Hold(index < metricsMax, "raise metricsMax for the metric %s", name)
+	invariant.Assert(index < metricsMax, "raise metricsMax for the metric %s", name)
 	if field == nil {
 		field = func(c *Counters) *atomic.Uint64 { return &c.declared[index] }
 	}
@@ -51,7 +51,7 @@ func declare(name string, field func(*Counters) *atomic.Uint64) Metric {
 	return all[index]
 }
 
-// GrowthRefused returns the metric of a part's memory limit. It is not in All, because monitoring adds the part as a label.
-func GrowthRefused(p usage.Part) Metric {
+// MemoryLimitMetric returns the metric of a part's memory limit. It is not in All, because monitoring adds the part as a label.
+func MemoryLimitMetric(p usage.Part) Metric {
 	return Metric{"growth_refused", func(c *Counters) *atomic.Uint64 { return &c.GrowthRefused[p] }}
 }

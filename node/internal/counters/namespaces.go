@@ -54,9 +54,9 @@ func (n *Namespaces) IsFull() bool {
 	return len(n.list) >= namespacesMax
 }
 
-// change calls the function with the namespace of this name. It does nothing if the namespace is new, and either its
+// update calls the function with the namespace of this name. It does nothing if the namespace is new, and either its
 // name is invalid or there are too many.
-func (n *Namespaces) change(name string, do func(*Namespace)) {
+func (n *Namespaces) update(name string, do func(*Namespace)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	namespace := n.list[name]
@@ -79,7 +79,7 @@ func (n *Namespaces) change(name string, do func(*Namespace)) {
 
 // CountQuotaExceeded counts a write that a quota has refused.
 func CountQuotaExceeded(n *Namespaces, path []byte) {
-	n.change(string(namespaceOf(path)), func(namespace *Namespace) { namespace.QuotaExceeded++ })
+	n.update(string(namespaceOf(path)), func(namespace *Namespace) { namespace.QuotaExceeded++ })
 }
 
 // namespaceOf returns the first component of a path, or nil if that component is too long.
@@ -97,9 +97,9 @@ func namespaceOf(path []byte) []byte {
 	return name
 }
 
-// Tally adds up the sizes of requests locally while they stay in the same namespace, as they usually do. So most
+// NamespaceTally adds up the sizes of requests locally while they stay in the same namespace, as they usually do. So most
 // requests need no lock.
-type Tally struct {
+type NamespaceTally struct {
 	name       string            // the namespace of the latest requests
 	sum        latency.NumberSum // their sizes, since the last flush
 	namespaces *Namespaces
@@ -107,18 +107,18 @@ type Tally struct {
 }
 
 // NewReadTally returns a tally of reads.
-func NewReadTally(n *Namespaces) Tally {
-	return Tally{namespaces: n, selectSum: func(n *Namespace) *latency.NumberSum { return &n.Read }}
+func NewReadTally(n *Namespaces) NamespaceTally {
+	return NamespaceTally{namespaces: n, selectSum: func(n *Namespace) *latency.NumberSum { return &n.Read }}
 }
 
 // NewWriteTally returns a tally of writes.
-func NewWriteTally(n *Namespaces) Tally {
-	return Tally{namespaces: n, selectSum: func(n *Namespace) *latency.NumberSum { return &n.Written }}
+func NewWriteTally(n *Namespaces) NamespaceTally {
+	return NamespaceTally{namespaces: n, selectSum: func(n *Namespace) *latency.NumberSum { return &n.Written }}
 }
 
 // Add counts a request for this many bytes of data.
-func (t *Tally) Add(path []byte, size int) {
-	if !t.isAbove(path) {
+func (t *NamespaceTally) Add(path []byte, size int) {
+	if !t.containsPath(path) {
 		if name := namespaceOf(path); string(name) != t.name {
 			t.Flush()
 			t.name = string(name)
@@ -127,17 +127,17 @@ func (t *Tally) Add(path []byte, size int) {
 	t.sum.Add(len(path) + size)
 }
 
-// isAbove reports whether the namespace of the latest requests contains the path. It is cheaper than namespaceOf,
+// containsPath reports whether the namespace of the latest requests contains the path. It is cheaper than namespaceOf,
 // because it need not search for a slash.
-func (t *Tally) isAbove(path []byte) bool {
+func (t *NamespaceTally) containsPath(path []byte) bool {
 	end := 1 + len(t.name)
 	return end < len(path) && path[end] == '/' && string(path[1:end]) == t.name
 }
 
 // Flush passes the sum to the Namespaces.
-func (t *Tally) Flush() {
+func (t *NamespaceTally) Flush() {
 	if t.sum.Count > 0 {
-		t.namespaces.change(t.name, func(n *Namespace) { t.selectSum(n).Merge(t.sum) })
+		t.namespaces.update(t.name, func(n *Namespace) { t.selectSum(n).Merge(t.sum) })
 		t.sum = latency.NumberSum{}
 	}
 }

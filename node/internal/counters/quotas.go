@@ -9,20 +9,20 @@ import (
 	"time"
 )
 
-// These constants limit the memory of FullQuotas. A longer path is cut.
+// These constants limit the memory of ExceededQuotas. A longer path is cut.
 const (
 	fullQuotasMax     = 256
 	quotaPathBytesMax = 200
 )
 
-// FullQuotas remembers the hard quotas that have refused a write most recently. Its lock may be taken while any other is held.
-type FullQuotas struct {
+// ExceededQuotas remembers the hard quotas that have refused a write most recently. Its lock may be taken while any other is held.
+type ExceededQuotas struct {
 	mu   sync.Mutex
 	last map[string]time.Duration // by path, on the server's clock
 }
 
 // Add notes that the quota at path has refused a write.
-func (q *FullQuotas) Add(path string, now time.Duration) {
+func (q *ExceededQuotas) Add(path string, now time.Duration) {
 	if len(path) > quotaPathBytesMax {
 		path = strings.ToValidUTF8(path[:quotaPathBytesMax], "") + "…"
 	}
@@ -38,13 +38,13 @@ func (q *FullQuotas) Add(path string, now time.Duration) {
 }
 
 // Since returns the paths of the quotas that have refused a write since then, the latest first.
-func (q *FullQuotas) Since(then time.Duration) []string {
+func (q *ExceededQuotas) Since(then time.Duration) []string {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	paths := slices.SortedFunc(maps.Keys(q.last), q.latestFirst)
 	return slices.DeleteFunc(paths, func(path string) bool { return q.last[path] < then })
 }
 
-func (q *FullQuotas) latestFirst(a, b string) int {
+func (q *ExceededQuotas) latestFirst(a, b string) int {
 	return cmp.Or(cmp.Compare(q.last[b], q.last[a]), strings.Compare(a, b))
 }

@@ -8,9 +8,9 @@ type AuditFile struct {
 	Disk  Space
 }
 
-// isBesideData reports whether the audit log takes space that the snapshots or the log could use, on a disk that says how much
+// sharesDiskWithData reports whether the audit log takes space that the snapshots or the log could use, on a disk that says how much
 // is free.
-func (g *Gauge) isBesideData(a AuditFile) bool {
+func (g *Gauge) sharesDiskWithData(a AuditFile) bool {
 	r := g.current.Load().latest
 	return g.hasUsableReading(a.Disk) && (a.Disk.Device == r.Snapshots.Device || a.Disk.Device == r.Log.Device)
 }
@@ -18,10 +18,10 @@ func (g *Gauge) isBesideData(a AuditFile) bool {
 // auditStepBytes is more than the audit log usually writes between two measurements.
 const auditStepBytes = 512 << 10
 
-// reusableBeside returns the space of the outdated files that the server can give up on the audit log's disk, and the free space
+// purgeableOnAuditDisk returns the space of the outdated files that the server can give up on the audit log's disk, and the free space
 // there, both as of the latest reading.
-func (g *Gauge) reusableBeside(a AuditFile) (reusable, free int64) {
-	if !g.Protects() {
+func (g *Gauge) purgeableOnAuditDisk(a AuditFile) (reusable, free int64) {
+	if !g.ProtectionEnabled() {
 		return 0, 0
 	}
 	r := g.current.Load().latest
@@ -34,40 +34,40 @@ func (g *Gauge) reusableBeside(a AuditFile) (reusable, free int64) {
 	return reusable, free
 }
 
-// availableBeside returns the free space on the audit log's disk, as it would be without the server's outdated files. These fill
+// availableOnAuditDisk returns the free space on the audit log's disk, as it would be without the server's outdated files. These fill
 // a small disk by design, and go before entries of the audit log do.
-func (g *Gauge) availableBeside(a AuditFile) int64 {
-	reusable, free := g.reusableBeside(a)
+func (g *Gauge) availableOnAuditDisk(a AuditFile) int64 {
+	reusable, free := g.purgeableOnAuditDisk(a)
 	if reusable == 0 {
 		return a.Disk.Free
 	}
 	return max(a.Disk.Free, min(free, disklimit.FreeBytesMax)+reusable)
 }
 
-// AuditMustYield reports whether the audit log must drop new entries, because the server needs the remaining space for a
+// AuditLogMustDropEntries reports whether the audit log must drop new entries, because the server needs the remaining space for a
 // snapshot and two segments. A file that is smaller than that space is not what fills the disk, so it goes on.
-func (g *Gauge) AuditMustYield(a AuditFile, treeBytes int64) bool {
+func (g *Gauge) AuditLogMustDropEntries(a AuditFile, treeBytes int64) bool {
 	f := g.current.Load()
-	available := g.availableBeside(a)
+	available := g.availableOnAuditDisk(a)
 	left := available - auditStepBytes // after the entries that it would admit now
-	return g.isBesideData(a) && a.Bytes > available && left < f.nextSnapshot(treeBytes)+2*f.segmentBytes
+	return g.sharesDiskWithData(a) && a.Bytes > available && left < f.estimateSnapshotBytes(treeBytes)+2*f.segmentBytes
 }
 
-// AuditIsLarge reports whether operators should rotate the audit log. That is so before AuditMustYield returns true.
+// AuditIsLarge reports whether operators should rotate the audit log. That is so before AuditLogMustDropEntries returns true.
 func (g *Gauge) AuditIsLarge(a AuditFile) bool {
-	return g.isBesideData(a) && a.Bytes > g.availableBeside(a)/2
+	return g.sharesDiskWithData(a) && a.Bytes > g.availableOnAuditDisk(a)/2
 }
 
-// NoteAudit asks for the removal of outdated files if the audit log could soon run out of space. The margin covers the entries
-// that arrive during a removal.
-func (g *Gauge) NoteAudit(a AuditFile) {
+// RequestPurgeForAuditLog asks for the removal of outdated files if the audit log could soon run out of space. The margin covers
+// the entries that arrive during a removal.
+func (g *Gauge) RequestPurgeForAuditLog(a AuditFile) {
 	margin := max(4*auditStepBytes, g.current.Load().segmentBytes/4)
-	reusable, _ := g.reusableBeside(a)
-	g.auditNeedsSpace.Store(g.isBesideData(a) && a.Disk.Free < margin && reusable > 0)
+	reusable, _ := g.purgeableOnAuditDisk(a)
+	g.auditNeedsSpace.Store(g.sharesDiskWithData(a) && a.Disk.Free < margin && reusable > 0)
 }
 
-// TakeAuditRequest reports whether NoteAudit has asked for a removal since the last call.
-func (g *Gauge) TakeAuditRequest() bool { return g.auditNeedsSpace.Swap(false) }
+// TakePurgeRequest reports whether RequestPurgeForAuditLog has asked for a removal since the last call.
+func (g *Gauge) TakePurgeRequest() bool { return g.auditNeedsSpace.Swap(false) }
 
 // AuditStatus is what monitoring says about the audit log. It is zero if there is none.
 type AuditStatus struct {

@@ -44,7 +44,7 @@ const readingsKept = 3
 // Gauge knows the usable space of one server.
 type Gauge struct {
 	opt     Options
-	current atomic.Pointer[figures] // replaced with mu held
+	current atomic.Pointer[diskSizes] // replaced with mu held
 
 	mu       sync.Mutex
 	readings []Reading // the newest last
@@ -58,13 +58,13 @@ type Gauge struct {
 // New returns the gauge of a server with these settings. It sets no limit until it has a reading.
 func New(o Options, segmentBytes int64, snapshotsKept int) *Gauge {
 	g := &Gauge{opt: o}
-	g.current.Store(&figures{segmentBytes: segmentBytes, snapshotsKept: int64(snapshotsKept)})
+	g.current.Store(&diskSizes{segmentBytes: segmentBytes, snapshotsKept: int64(snapshotsKept)})
 	return g
 }
 
-// Protects reports whether the server limits the tree by the disks, and removes kept snapshots from a full disk. It does
+// ProtectionEnabled reports whether the server limits the tree by the disks, and removes kept snapshots from a full disk. It does
 // both or neither, and so neither if the file system does not say its size.
-func (g *Gauge) Protects() bool {
+func (g *Gauge) ProtectionEnabled() bool {
 	return !g.opt.Unlimited && g.current.Load().latest.Snapshots.Size > 0
 }
 
@@ -108,7 +108,7 @@ func (g *Gauge) Disk() disklimit.Disk { return g.current.Load().disk() }
 
 // IsFilledByOthers reports whether a tree is near what the disk can carry, only because other files fill that disk.
 func (g *Gauge) IsFilledByOthers(treeBytes int64) bool {
-	return usage.Usage{Bytes: treeBytes, Max: g.Carries()}.NearLimit() && g.Disk().IsFilledByOthers(treeBytes)
+	return usage.Usage{Bytes: treeBytes, Max: g.TreeCapacityBytes()}.NearLimit() && g.Disk().IsFilledByOthers(treeBytes)
 }
 
 // SegmentBytes returns the size of a segment of the log.
@@ -117,8 +117,8 @@ func (g *Gauge) SegmentBytes() int64 { return g.current.Load().segmentBytes }
 // SharesDisk reports whether the snapshots and the log are on one disk.
 func (g *Gauge) SharesDisk() bool { return g.current.Load().sharesDisk() }
 
-// NoteRanOut says that an allocation has failed for lack of space.
-func (g *Gauge) NoteRanOut() { g.ranOut.Store(true) }
+// NoteDiskFull says that an allocation has failed for lack of space.
+func (g *Gauge) NoteDiskFull() { g.ranOut.Store(true) }
 
 // NoteSnapshot says how large the newest snapshot is, and how large its tree was.
 func (g *Gauge) NoteSnapshot(fileBytes, treeBytes int64) {
@@ -129,48 +129,48 @@ func (g *Gauge) NoteSnapshot(fileBytes, treeBytes int64) {
 	g.current.Store(&f)
 }
 
-// Carries returns the size of the largest tree that this server's disk can carry; 0 if that is unknown.
-func (g *Gauge) Carries() int64 { return g.current.Load().treeBytesMax() }
+// TreeCapacityBytes returns the size of the largest tree that this server's disk can carry; 0 if that is unknown.
+func (g *Gauge) TreeCapacityBytes() int64 { return g.current.Load().treeBytesMax() }
 
-// TreeBytesMax returns this server's part in the cluster's limit. It is like Carries, but 0 if the server sets no limit.
+// TreeBytesMax returns this server's part in the cluster's limit. It is like TreeCapacityBytes, but 0 if the server sets no limit.
 func (g *Gauge) TreeBytesMax() int64 {
-	if !g.Protects() {
+	if !g.ProtectionEnabled() {
 		return 0
 	}
-	return g.Carries()
+	return g.TreeCapacityBytes()
 }
 
 // SnapshotDue reports whether the disk asks for a snapshot, given the bytes that were logged since the newest one.
 func (g *Gauge) SnapshotDue(logBytes, treeBytes int64) bool {
 	f := g.current.Load()
 	if g.opt.Unlimited {
-		return f.keptLogsNeedSnapshot(logBytes, treeBytes)
+		return f.logNeedsSnapshotIfAllKept(logBytes, treeBytes)
 	}
 	return f.logNeedsSnapshot(logBytes, treeBytes) || f.compressionIsUnknown(treeBytes)
 }
 
-// WorthTrimming reports whether a server whose disk is full should write a snapshot in order to remove this much log.
-func (g *Gauge) WorthTrimming(logBytes int64) bool {
-	return g.Protects() && logBytes >= g.current.Load().segmentBytes/4
+// IsSnapshotWorthFreeingLog reports whether a server whose disk is full should write a snapshot in order to remove this much log.
+func (g *Gauge) IsSnapshotWorthFreeingLog(logBytes int64) bool {
+	return g.ProtectionEnabled() && logBytes >= g.current.Load().segmentBytes/4
 }
 
-// Reservation returns how much space a snapshot of the tree should allocate before it begins, so that the log cannot take
+// SnapshotPreallocationBytes returns how much space a snapshot of the tree should allocate before it begins, so that the log cannot take
 // that space. It is 0 if the disk has enough for both.
-func (g *Gauge) Reservation(treeBytes int64) int64 {
+func (g *Gauge) SnapshotPreallocationBytes(treeBytes int64) int64 {
 	f := g.current.Load()
-	size := f.nextSnapshot(treeBytes)
-	if !g.Protects() || f.usable == 0 || f.latest.Snapshots.Free > size+ampleBytes {
+	size := f.estimateSnapshotBytes(treeBytes)
+	if !g.ProtectionEnabled() || f.usable == 0 || f.latest.Snapshots.Free > size+ampleBytes {
 		return 0
 	}
 	return withMargin(size)
 }
 
-// NeededAfterRemoval returns how much space must be free after a removal, so that a snapshot which begins then can be completed.
+// BytesNeededAfterPurge returns how much space must be free after a removal, so that a snapshot which begins then can be completed.
 // That is the file for the largest tree that the disk can carry, or the given size if that is more. A snapshot also waits until the
 // log has all its records, and a follower's tree can be ahead of its log.
-func (g *Gauge) NeededAfterRemoval(reservation int64) int64 {
+func (g *Gauge) BytesNeededAfterPurge(reservation int64) int64 {
 	f := g.current.Load()
-	needed := max(reservation, withMargin(f.nextSnapshot(f.treeBytesMax())))
+	needed := max(reservation, withMargin(f.estimateSnapshotBytes(f.treeBytesMax())))
 	if f.sharesDisk() {
 		segments := 2*g.opt.WindowBytes/f.segmentBytes + 1
 		needed += segments * f.segmentBytes
@@ -180,8 +180,8 @@ func (g *Gauge) NeededAfterRemoval(reservation int64) int64 {
 
 func withMargin(snapshotBytes int64) int64 { return snapshotBytes + snapshotBytes/64 }
 
-// IsTight reports whether other programs can soon change what the server must do, so that it should measure often.
-func (g *Gauge) IsTight() bool {
+// IsLowOnSpace reports whether other programs can soon change what the server must do, so that it should measure often.
+func (g *Gauge) IsLowOnSpace() bool {
 	r := g.current.Load().latest
 	isTight := func(s Space) bool { return s.Size > 0 && s.Free < ampleBytes }
 	return isTight(r.Snapshots) || isTight(r.Log)

@@ -56,7 +56,7 @@ func TestAFileSystemWithoutASizeLimitsNothing(t *testing.T) {
 func TestADiskWithoutAFreeByteCountsOnceItHasRefusedAWrite(t *testing.T) {
 	g := measured(Options{}, oneDisk(0, 100))
 	require.Zero(t, g.TreeBytesMax())
-	g.NoteRanOut()
+	g.NoteDiskFull()
 	g.Record(oneDisk(0, 100))
 	require.EqualValues(t, 25*mib, g.TreeBytesMax())
 }
@@ -92,16 +92,16 @@ func TestASnapshotIsDueBeforeTheLogFillsItsDisk(t *testing.T) {
 
 func TestAChosenLimitLeavesOnlyTheWarning(t *testing.T) {
 	g := measured(Options{Unlimited: true}, oneDisk(1256, 0))
-	require.False(t, g.Protects())
+	require.False(t, g.ProtectionEnabled())
 	require.Zero(t, g.TreeBytesMax())
-	require.Zero(t, g.Reservation(400*mib))
+	require.Zero(t, g.SnapshotPreallocationBytes(400*mib))
 	require.False(t, g.SnapshotDue(800*mib, 400*mib), "an early snapshot would fill the disk sooner")
-	require.EqualValues(t, 400*mib, g.Carries())
+	require.EqualValues(t, 400*mib, g.TreeCapacityBytes())
 }
 
 func TestOnlyATightDiskGetsAReservation(t *testing.T) {
-	require.Zero(t, measured(Options{}, oneDisk(10_000, 0)).Reservation(64*mib))
-	require.EqualValues(t, 65*mib, measured(Options{}, oneDisk(1000, 0)).Reservation(64*mib))
+	require.Zero(t, measured(Options{}, oneDisk(10_000, 0)).SnapshotPreallocationBytes(64*mib))
+	require.EqualValues(t, 65*mib, measured(Options{}, oneDisk(1000, 0)).SnapshotPreallocationBytes(64*mib))
 }
 
 func TestTheAuditLogYieldsOnlyIfItFillsTheDataDisk(t *testing.T) {
@@ -121,7 +121,7 @@ func TestTheAuditLogYieldsOnlyIfItFillsTheDataDisk(t *testing.T) {
 	} {
 		file := AuditFile{Bytes: c.fileMiB * mib, Disk: Space{Free: c.freeMiB * mib, Size: 100 << 30, Device: c.device}}
 		require.Equal(t, c.warns, g.AuditIsLarge(file), name)
-		require.Equal(t, c.yields, g.AuditMustYield(file, 10*mib), name)
+		require.Equal(t, c.yields, g.AuditLogMustDropEntries(file, 10*mib), name)
 	}
 }
 
@@ -130,27 +130,27 @@ func TestOutdatedFilesGoBeforeAuditEntries(t *testing.T) {
 	reading.ReusableSnapshotBytes, reading.ReusableLogBytes = 300*mib, 200*mib
 	file := AuditFile{Bytes: 60 * mib, Disk: reading.Snapshots}
 	g := measured(Options{}, reading)
-	require.False(t, g.AuditMustYield(file, 2*mib))
+	require.False(t, g.AuditLogMustDropEntries(file, 2*mib))
 	require.False(t, g.AuditIsLarge(file))
-	g.NoteAudit(file)
-	require.True(t, g.TakeAuditRequest())
-	require.False(t, g.TakeAuditRequest())
+	g.RequestPurgeForAuditLog(file)
+	require.True(t, g.TakePurgeRequest())
+	require.False(t, g.TakePurgeRequest())
 
 	file.Disk.Free = 100 * mib
-	g.NoteAudit(file)
-	require.False(t, g.TakeAuditRequest(), "the kept files stay while the audit log has space")
+	g.RequestPurgeForAuditLog(file)
+	require.False(t, g.TakePurgeRequest(), "the kept files stay while the audit log has space")
 
 	file.Disk.Free = 10 * mib
 	keepsAll := measured(Options{Unlimited: true}, reading)
-	require.True(t, keepsAll.AuditMustYield(file, 2*mib))
+	require.True(t, keepsAll.AuditLogMustDropEntries(file, 2*mib))
 }
 
 func TestTheLowerLimitExplainsARefusal(t *testing.T) {
-	var l Limit
-	require.False(t, l.Explains(100, 100))
+	var l TreeLimit
+	require.False(t, l.IsCauseOfRefusal(100, 100))
 	l.Set(100)
-	require.True(t, l.Explains(99, 200))
-	require.True(t, l.Explains(99, 0))
-	require.False(t, l.Explains(80, 80))
-	require.False(t, l.Explains(20, 200), "the leader must have less memory than this server")
+	require.True(t, l.IsCauseOfRefusal(99, 200))
+	require.True(t, l.IsCauseOfRefusal(99, 0))
+	require.False(t, l.IsCauseOfRefusal(80, 80))
+	require.False(t, l.IsCauseOfRefusal(20, 200), "the leader must have less memory than this server")
 }

@@ -19,16 +19,16 @@ func TestWhichRefusalsTheLimitExplains(t *testing.T) {
 		{100, 0, 50, true},
 		{100, 0, 49, false}, // the leader must have less memory than this server
 	} {
-		var l Limit
+		var l TreeLimit
 		l.Set(test.disks)
-		require.Equal(t, test.want, l.Explains(test.tree, test.memory), "%+v", test)
+		require.Equal(t, test.want, l.IsCauseOfRefusal(test.tree, test.memory), "%+v", test)
 	}
 }
 
 func TestFill(t *testing.T) {
-	var l Limit
-	require.Zero(t, l.Fill(100))
+	var l TreeLimit
+	require.Zero(t, l.UsedFraction(100))
 	l.Set(400)
-	require.EqualValues(t, Full/4, l.Fill(100))
-	require.EqualValues(t, 2*Full, l.Fill(800))
+	require.EqualValues(t, Full/4, l.UsedFraction(100))
+	require.EqualValues(t, 2*Full, l.UsedFraction(800))
 }

@@ -2,9 +2,9 @@ package diskspace
 
 import "github.com/zabkeeper/zabkeeper/zab/zxid"
 
-// Removal gives up the oldest snapshot and its log. It first reads the snapshot on which the server would then fall back. That
+// Purge gives up the oldest snapshot and its log. It first reads the snapshot on which the server would then fall back. That
 // takes long, so a worker of its own calls Verify, and the writer of the log calls Finish afterwards.
-type Removal interface {
+type Purge interface {
 	// Verify reads the next piece, and reports whether the reading has ended.
 	Verify() (done bool)
 	// Abandon ends a reading that is not done.

@@ -25,8 +25,8 @@ const (
 	FrameOfStalledReader // it does not read, and its long request would hold memory that other clients need
 	FrameMemory          // other long requests are being received
 
-	WatchTurn // other connections are renewing or dropping many watches
-	ReplyTurn // other connections are encoding long replies, or unread replies use too much memory
+	WatchPermit // other connections are renewing or dropping many watches
+	ReplyPermit // other connections are encoding long replies, or unread replies use too much memory
 
 	NextRecord // a backup has all records, and has asked for the next
 
@@ -79,8 +79,8 @@ var rules = [Reasons]Rule{
 	FrameOfStalledReader: {Name: "long request of a stalled reader", EndsAt: Progress, Timed: true, Alive: true},
 	FrameMemory:          {Name: "memory for long requests", EndsAt: Granted, Alive: true},
 
-	WatchTurn: {Name: "turn for watches", EndsAt: Granted, Alive: true},
-	ReplyTurn: {Name: "turn for replies", EndsAt: Granted, Alive: true},
+	WatchPermit: {Name: "turn for watches", EndsAt: Granted, Alive: true},
+	ReplyPermit: {Name: "turn for replies", EndsAt: Granted, Alive: true},
 
 	NextRecord: {Name: "next record", EndsAt: Granted, Timed: true, Alive: true},
 }

@@ -48,14 +48,14 @@ func (s *State) Pause(r Reason) {
 	s.woken = false
 }
 
-// Continue ends the pause, because the connection steps again. It then decides again whether it must wait.
-func (s *State) Continue() { s.Pause(None) }
+// Resume ends the pause, because the connection steps again. It then decides again whether it must wait.
+func (s *State) Resume() { s.Pause(None) }
 
-// Paused returns the reason of the present pause, or None.
-func (s *State) Paused() Reason { return s.pause }
+// PauseReason returns the reason of the present pause, or None.
+func (s *State) PauseReason() Reason { return s.pause }
 
-// Wake notes an event, and reports whether the caller must wake the connection. That is true at most once in each pause.
-func (s *State) Wake(e Event) bool {
+// ShouldWake notes an event, and reports whether the caller must wake the connection. That is true at most once in each pause.
+func (s *State) ShouldWake(e Event) bool {
 	if s.pause == None || s.woken || e&(rules[s.pause].EndsAt|Closed) == 0 {
 		return false
 	}
@@ -63,19 +63,19 @@ func (s *State) Wake(e Event) bool {
 	return true
 }
 
-// Alive reports whether the client counts as active although the server hears nothing from it. ZooKeeper's C client
+// CountsAsAlive reports whether the client counts as active although the server hears nothing from it. ZooKeeper's C client
 // sends no ping while it waits for a reply. So a client also counts as active while its requests or replies wait behind
 // other output. This cannot keep a dead client alive: if it has stopped reading, its socket times out.
-func (s *State) Alive(closing, repliesWait bool) bool {
+func (s *State) CountsAsAlive(closing, repliesWait bool) bool {
 	if rules[s.pause].Alive {
 		return true
 	}
 	return !closing && (s.reader == stalled || repliesWait || s.deferred)
 }
 
-// Blocks returns why the backlog keeps the connection from accepting a request, or None. If the output is full, call
+// ReasonToPause returns why the backlog keeps the connection from accepting a request, or None. If the output is full, call
 // NoteFullOutput first.
-func (s *State) Blocks(b Backlog) Reason {
+func (s *State) ReasonToPause(b Backlog) Reason {
 	switch {
 	case b.LongQueue && b.AllQueuesFull, b.Requests >= b.RequestsMax, b.Bytes >= b.BytesMax:
 		return FullQueue
@@ -89,14 +89,14 @@ func (s *State) Blocks(b Backlog) Reason {
 	return None
 }
 
-// BlocksLongFrame is Blocks for a long request that has yet to claim its memory. A request that would only wait must
+// ReasonToPauseLongFrame is ReasonToPause for a long request that has yet to claim its memory. A request that would only wait must
 // not take memory that others could use. A client that has stopped reading could hold the memory for a long time if the
 // queues fill up, so it gets none while other clients want it.
-func (s *State) BlocksLongFrame(b Backlog, memoryInDemand bool) Reason {
+func (s *State) ReasonToPauseLongFrame(b Backlog, memoryInDemand bool) Reason {
 	if b.Requests > 0 && b.AllQueuesFull {
 		return FrameBehindQueue
 	}
-	if r := s.Blocks(b); r != None {
+	if r := s.ReasonToPause(b); r != None {
 		return r
 	}
 	if s.reader == stalled && memoryInDemand {
@@ -136,11 +136,11 @@ func (s *State) NoteFullOutput(now int64, allQueuesFull bool) {
 	}
 }
 
-// ReaderDeadline returns the deadline of a pause for UnreadOutput.
-func (s *State) ReaderDeadline() int64 { return s.readerUntil }
+// SlowReaderDeadline returns the deadline of a pause for UnreadOutput.
+func (s *State) SlowReaderDeadline() int64 { return s.readerUntil }
 
-// OnlyQueues reports whether requests may be neither answered nor submitted until all replies are sent.
-func (s *State) OnlyQueues() bool { return s.reader == stalled }
+// MustOnlyEnqueue reports whether requests may be neither answered nor submitted until all replies are sent.
+func (s *State) MustOnlyEnqueue() bool { return s.reader == stalled }
 
 // NoteSent notes that all replies are sent. The argument says whether there are unanswered requests.
 func (s *State) NoteSent(queued bool) {
@@ -150,8 +150,8 @@ func (s *State) NoteSent(queued bool) {
 	s.reader = keepingUp
 }
 
-// Defer sets whether the first request in the queue is left for later, although it could be answered.
-func (s *State) Defer(deferred bool) { s.deferred = deferred }
+// SetDeferred sets whether the first request in the queue is left for later, although it could be answered.
+func (s *State) SetDeferred(deferred bool) { s.deferred = deferred }
 
-// Deferred returns what Defer has set.
+// Deferred returns what SetDeferred has set.
 func (s *State) Deferred() bool { return s.deferred }

@@ -14,14 +14,14 @@ func TestOnlyItsEventsEndAPause(t *testing.T) {
 			var s State
 			s.Pause(reason)
 			want := event == Closed || rule.EndsAt&event != 0
-			if s.Wake(event) != want || want && s.Wake(event) {
+			if s.ShouldWake(event) != want || want && s.ShouldWake(event) {
 				t.Errorf("%s: event %d must wake the connection once: %t", reason, event, want)
 			}
-			if s.Alive(false, false) != rule.Alive {
+			if s.CountsAsAlive(false, false) != rule.Alive {
 				t.Errorf("%s: until its next step, the client must count as alive: %t", reason, rule.Alive)
 			}
-			s.Continue()
-			if s.Alive(false, false) || s.Wake(event) {
+			s.Resume()
+			if s.CountsAsAlive(false, false) || s.ShouldWake(event) {
 				t.Errorf("%s: the pause lasts beyond the next step", reason)
 			}
 		}
@@ -44,15 +44,15 @@ func TestReaderThatFallsBehind(t *testing.T) {
 	} {
 		b.AllQueuesFull = step.queuesFull
 		s.NoteFullOutput(step.now, step.queuesFull)
-		if got := s.Blocks(b); got != step.want {
+		if got := s.ReasonToPause(b); got != step.want {
 			t.Errorf("%+v: got %s", step, got)
 		}
 	}
-	if !s.OnlyQueues() || !s.Alive(false, false) || s.Alive(true, false) {
+	if !s.MustOnlyEnqueue() || !s.CountsAsAlive(false, false) || s.CountsAsAlive(true, false) {
 		t.Error("a stalled reader's requests must be queued, and keep its session alive until the connection closes")
 	}
 	s.NoteSent(true)
-	if s.OnlyQueues() || !s.Deferred() {
+	if s.MustOnlyEnqueue() || !s.Deferred() {
 		t.Error("its requests must be answered once it has read the output")
 	}
 }

@@ -37,9 +37,9 @@ type Link struct {
 	answering bool // a caller waits for the running probe
 }
 
-// Finish ends the probe that Links.Begin has begun. The argument says why the follower could not connect. It is "" if
+// FinishProbe ends the probe that Links.BeginDueProbes has begun. The argument says why the follower could not connect. It is "" if
 // the follower has connected, or could not be asked.
-func (l *Link) Finish(obstacle string) {
+func (l *Link) FinishProbe(obstacle string) {
 	l.obstacle = obstacle
 	l.running = false
 	l.answering = false
@@ -49,7 +49,7 @@ func (l *Link) Finish(obstacle string) {
 func (l *Link) Blocked() bool { return l.obstacle != "" }
 
 // Pending reports whether a result is still awaited: either the link is new and has none yet, or its result comes from
-// a probe that began before the last Links.Demand.
+// a probe that began before the last Links.RequestProbes.
 func (l *Link) Pending() bool { return l.demanded || l.answering }
 
 func (l *Link) interval() clock.Millis {
@@ -90,15 +90,15 @@ func (s *Links) Of(follower, candidate zxid.ServerID) *Link {
 	return s.byPair[Pair{follower, candidate}]
 }
 
-// Demand asks for a new probe of every link.
-func (s *Links) Demand() {
+// RequestProbes asks for a new probe of every link.
+func (s *Links) RequestProbes() {
 	for _, l := range s.all {
 		l.demanded = true
 	}
 }
 
-// Begin returns the links that are due for a probe. The caller must probe each one, and then call its Finish.
-func (s *Links) Begin() (due []*Link) {
+// BeginDueProbes returns the links that are due for a probe. The caller must probe each one, and then call its FinishProbe.
+func (s *Links) BeginDueProbes() (due []*Link) {
 	for _, l := range s.all {
 		if l.running || s.now-l.began < l.interval() {
 			continue
@@ -112,8 +112,8 @@ func (s *Links) Begin() (due []*Link) {
 	return due
 }
 
-// Obstacles describes the blocked links; "" for none.
-func (s *Links) Obstacles() string {
+// DescribeBlocked describes the blocked links; "" for none.
+func (s *Links) DescribeBlocked() string {
 	var texts []string
 	for _, l := range s.all {
 		if l.Blocked() {

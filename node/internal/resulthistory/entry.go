@@ -35,8 +35,8 @@ const stepBytesMax = wire.StatBytes + 20
 
 var order = binary.LittleEndian
 
-// keep adds the entry for a write. Its operation must be in the table 'writes'.
-func (h *History) keep(s *session, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
+// addEntry adds the entry for a write. Its operation must be in the table 'writes'.
+func (h *History) addEntry(s *session, z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	op, request := txn.Op, txn.Body
 	if len(request) > h.requestBytesMax {
 		request = wire.AppendLong(h.fingerprint[:0], resume.Fingerprint(writes[op], request))
@@ -65,7 +65,7 @@ func (h *History) keep(s *session, z zxid.Zxid, txn *tree.Transaction, res *tree
 	order.PutUint16(head[atWriterBytes:], uint16(len(writer)))
 	head[atRequestBytes] = byte(len(request))
 	head[atOp] = byte(op)
-	s.lastWrite = link{zxid: z, at: h.end()}
+	s.lastWrite = link{zxid: z, at: h.endOffset()}
 	copy(entry[headBytes:], writer)
 	copy(entry[headBytes+len(writer):], request)
 	entry = res.AppendReply(entry, writes[txn.Op])

@@ -21,11 +21,11 @@ type Receipt struct {
 	reply   []byte
 }
 
-// Frames returns the frames of the receipts, but only if the client has every identity that their writers had. Knowing
+// EncodeIfAuthorized returns the frames of the receipts, but only if the client has every identity that their writers had. Knowing
 // the session's password is not enough, because the ACLs and access rules allowed only those identities to see the
 // results. There is one exception: the client need not have a writer's IP address if hasRightsOf returns true for that
 // address.
-func Frames(receipts []Receipt, client tree.Identities, hasRightsOf func(netip.Addr) bool) (frames [][]byte, allowed bool) {
+func EncodeIfAuthorized(receipts []Receipt, client tree.Identities, hasRightsOf func(netip.Addr) bool) (frames [][]byte, allowed bool) {
 	has := map[tree.Identity]bool{}
 	for _, id := range client.List() {
 		has[id] = true
@@ -66,11 +66,11 @@ func (r *Receipt) frame() []byte {
 // writes maps the operation of a transaction to that of its request, for the requests whose replies every server can
 // compute. It has 0 for all other operations. A connection cannot be resumed if its client still lacks the reply to one
 // of those other operations.
-var writes = byTransaction(wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents,
+var writes = opCodesByTransactionType(wire.OpCreate, wire.OpCreate2, wire.OpCreateContainer, wire.OpCreateTTL, wire.OpCreateParents,
 	wire.OpDelete, wire.OpDeleteRecursive, wire.OpSetData, wire.OpSetACL, wire.OpMulti,
 	wire.OpKeeperCheckNotExists, wire.OpCreateIfNotExists, wire.OpRemoveRecursive, wire.OpCheckStat, wire.OpTryRemove)
 
-func byTransaction(requests ...wire.OpCode) (table [256]wire.OpCode) {
+func opCodesByTransactionType(requests ...wire.OpCode) (table [256]wire.OpCode) {
 	for _, request := range requests {
 		op, _ := tree.OpFor(request)
 		table[op] = request
@@ -84,9 +84,9 @@ func dependsOnClient(txn *tree.Transaction, res *tree.Result) bool {
 	if txn.Op == tree.OpMulti && res.Err != wire.OK {
 		return true
 	}
-	return atLimit(res.OpResult) || slices.ContainsFunc(res.Multi, atLimit)
+	return isLimitError(res.OpResult) || slices.ContainsFunc(res.Multi, isLimitError)
 }
 
-func atLimit(r tree.OpResult) bool {
+func isLimitError(r tree.OpResult) bool {
 	return r.Err == wire.ErrLimitExceeded || r.Err == wire.ErrMarshalling
 }

@@ -6,7 +6,7 @@
 //
 //   - A History is only in memory, and not part of the replicated state. It begins after a zxid, its floor, and must be
 //     told of every later transaction.
-//   - Receipts returns all results that are asked for, or none. Only Frames reveals their content, and only to a client
+//   - Receipts returns all results that are asked for, or none. Only EncodeIfAuthorized reveals their content, and only to a client
 //     that has the writer's identities.
 //   - A nil History remembers nothing. The lock of the state guards a History.
 package resulthistory
@@ -45,7 +45,7 @@ type History struct {
 	latestID uint64 // 0 for none
 }
 
-func (h *History) end() int64 { return h.lap + int64(h.next) }
+func (h *History) endOffset() int64 { return h.lap + int64(h.next) }
 
 // session records what has happened to a session since the history's floor. A zxid is 0 if its event has not happened
 // since then.
@@ -78,9 +78,9 @@ func New(bytes int64, floor zxid.Zxid) *History {
 	}
 }
 
-// CopyRequests makes the history store copies of short requests instead of their fingerprints. Copying is far cheaper
+// StoreRequestCopies makes the history store copies of short requests instead of their fingerprints. Copying is far cheaper
 // than hashing, but only about half as many results fit.
-func (h *History) CopyRequests() {
+func (h *History) StoreRequestCopies() {
 	if h != nil {
 		h.requestBytesMax = requestBytesMax
 	}
@@ -94,8 +94,8 @@ func (h *History) Bytes() int64 {
 	return int64(len(h.ring) + sessionBytes*len(h.sessions))
 }
 
-// Forget drops everything. The history begins again after z.
-func (h *History) Forget(z zxid.Zxid) {
+// Clear drops everything. The history begins again after z.
+func (h *History) Clear(z zxid.Zxid) {
 	if h != nil {
 		h.floor = z
 		clear(h.sessions)
@@ -103,11 +103,11 @@ func (h *History) Forget(z zxid.Zxid) {
 	}
 }
 
-// Note remembers the result of a transaction. h must not be nil.
-func (h *History) Note(z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
+// Add remembers the result of a transaction. h must not be nil.
+func (h *History) Add(z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	switch {
 	case txn.Op == tree.OpMirror: // copying another cluster changes sessions, too
-		h.Forget(z)
+		h.Clear(z)
 	case txn.Op == tree.OpCloseSession:
 		delete(h.sessions, txn.Session)
 		h.latestID = 0
@@ -122,18 +122,18 @@ func (h *History) Note(z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 	case writes[txn.Op] == 0, res.Failed() && dependsOnClient(txn, res):
 		h.session(txn.Session).lastWrite = link{zxid: z, at: notKept}
 	default:
-		h.keep(h.session(txn.Session), z, txn, res)
+		h.addEntry(h.session(txn.Session), z, txn, res)
 	}
 }
 
 func (h *History) session(id uint64) *session {
 	if id != h.latestID {
-		h.lookUp(id)
+		h.selectSession(id)
 	}
 	return h.latest
 }
 
-func (h *History) lookUp(id uint64) {
+func (h *History) selectSession(id uint64) {
 	h.latestID = id
 	h.latest = h.sessions[id]
 	if h.latest == nil {
@@ -142,17 +142,17 @@ func (h *History) lookUp(id uint64) {
 	}
 }
 
-// Attached returns the transactions that gave a session to its present connection and to the previous one. A result is
+// AttachZxids returns the transactions that gave a session to its present connection and to the previous one. A result is
 // 0 if that transaction is older than the history.
-func (h *History) Attached(id uint64) (latest, before zxid.Zxid) {
+func (h *History) AttachZxids(id uint64) (latest, before zxid.Zxid) {
 	if h == nil || h.sessions[id] == nil {
 		return 0, 0
 	}
 	return h.sessions[id].attached, h.sessions[id].attachedBefore
 }
 
-// Receipts returns the receipts for a session's writes after z, the oldest first. They are valid until the next call of Note.
-func (h *History) Receipts(id uint64, z zxid.Zxid) (receipts []Receipt, complete bool) {
+// ResultsAfter returns the receipts for a session's writes after z, the oldest first. They are valid until the next call of Add.
+func (h *History) ResultsAfter(id uint64, z zxid.Zxid) (receipts []Receipt, complete bool) {
 	if h == nil || z < h.floor {
 		return nil, false
 	}
@@ -163,7 +163,7 @@ func (h *History) Receipts(id uint64, z zxid.Zxid) (receipts []Receipt, complete
 	size := int64(len(h.ring))
 	bytes := 0
 	for next := s.lastWrite; next.zxid > z; {
-		if next.at == notKept || h.end()-next.at > size || bytes > receiptsBytesMax {
+		if next.at == notKept || h.endOffset()-next.at > size || bytes > receiptsBytesMax {
 			return nil, false
 		}
 		var r Receipt

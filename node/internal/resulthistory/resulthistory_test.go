@@ -16,13 +16,13 @@ import (
 const floor = 10
 
 func noteCreate(h *History, z zxid.Zxid, session uint64, path string) {
-	h.Note(z, &tree.Transaction{Op: tree.OpCreate, Session: session, Body: []byte(path)}, &tree.Result{OpResult: tree.OpResult{Path: path}})
+	h.Add(z, &tree.Transaction{Op: tree.OpCreate, Session: session, Body: []byte(path)}, &tree.Result{OpResult: tree.OpResult{Path: path}})
 }
 
 // createdPaths decodes the receipts of noteCreate.
 func createdPaths(t *testing.T, receipts []Receipt) (paths []string) {
 	t.Helper()
-	frames, _ := Frames(receipts, tree.Identities{}, nil)
+	frames, _ := EncodeIfAuthorized(receipts, tree.Identities{}, nil)
 	for _, frame := range frames {
 		var header wire.ReplyHeader
 		r := wire.NewReader(frame[wire.FrameHeaderBytes:])
@@ -38,7 +38,7 @@ func createdPaths(t *testing.T, receipts []Receipt) (paths []string) {
 
 func TestReceiptsAreAllOrNothingWhileTheRingWraps(t *testing.T) {
 	h := New(1000, floor)
-	h.CopyRequests()
+	h.StoreRequestCopies()
 	var own []string
 	for z := zxid.Zxid(floor + 1); z < 200; z++ {
 		path := "/" + strings.Repeat("x", int(z%37))
@@ -48,7 +48,7 @@ func TestReceiptsAreAllOrNothingWhileTheRingWraps(t *testing.T) {
 		}
 		own = append(own, path)
 		for back := range len(own) {
-			frames, complete := h.Receipts(1, z-zxid.Zxid(2*back))
+			frames, complete := h.ResultsAfter(1, z-zxid.Zxid(2*back))
 			require.True(t, complete || back > 3, "the last %d results are missing at %d", back, z)
 			require.False(t, complete && back > 14, "%d results cannot fit", back)
 			if complete && back > 0 {
@@ -61,7 +61,7 @@ func TestReceiptsAreAllOrNothingWhileTheRingWraps(t *testing.T) {
 func TestWhatPreventsReceipts(t *testing.T) {
 	failure := func(op tree.Op, code wire.ErrorCode) func(*History) {
 		return func(h *History) {
-			h.Note(12, &tree.Transaction{Op: op, Session: 1}, &tree.Result{OpResult: tree.OpResult{Err: code}})
+			h.Add(12, &tree.Transaction{Op: op, Session: 1}, &tree.Result{OpResult: tree.OpResult{Err: code}})
 		}
 	}
 	for name, test := range map[string]struct {
@@ -75,15 +75,15 @@ func TestWhatPreventsReceipts(t *testing.T) {
 		"an unknown operation":     {failure(tree.OpReconfig, wire.OK), -1},
 		"a copy":                   {failure(tree.OpMirror, wire.OK), -1},
 		"a long reply":             {func(h *History) { noteCreate(h, 12, 1, strings.Repeat("x", 300)) }, -1},
-		"a snapshot":               {func(h *History) { h.Forget(12) }, -1},
+		"a snapshot":               {func(h *History) { h.Clear(12) }, -1},
 	} {
 		h := New(1000, floor)
 		noteCreate(h, 11, 1, "/a")
 		test.note(h)
-		frames, complete := h.Receipts(1, floor)
+		frames, complete := h.ResultsAfter(1, floor)
 		require.Equal(t, test.receipts >= 0, complete, name)
 		require.Len(t, frames, max(0, test.receipts), name)
-		_, complete = h.Receipts(1, 12)
+		_, complete = h.ResultsAfter(1, 12)
 		require.True(t, complete, "after %s", name)
 	}
 }
@@ -91,34 +91,34 @@ func TestWhatPreventsReceipts(t *testing.T) {
 func TestSessionsAreFollowedUntilTheyEnd(t *testing.T) {
 	h := New(1000, floor)
 	session := tree.Session{ID: 11}
-	h.Note(11, &tree.Transaction{Op: tree.OpCreateSession}, &tree.Result{Session: session})
-	h.Note(12, &tree.Transaction{Op: tree.OpAttachSession, Session: 11}, &tree.Result{Session: session})
-	h.Note(13, &tree.Transaction{Op: tree.OpAttachSession, Session: 11},
+	h.Add(11, &tree.Transaction{Op: tree.OpCreateSession}, &tree.Result{Session: session})
+	h.Add(12, &tree.Transaction{Op: tree.OpAttachSession, Session: 11}, &tree.Result{Session: session})
+	h.Add(13, &tree.Transaction{Op: tree.OpAttachSession, Session: 11},
 		&tree.Result{Session: session, OpResult: tree.OpResult{Err: wire.ErrSessionPassword}})
-	latest, before := h.Attached(11)
+	latest, before := h.AttachZxids(11)
 	require.Equal(t, []zxid.Zxid{12, 11}, []zxid.Zxid{latest, before})
 	require.Greater(t, h.Bytes(), int64(1000))
 
-	h.Note(14, &tree.Transaction{Op: tree.OpCloseSession, Session: 11}, &tree.Result{})
-	h.Note(15, &tree.Transaction{Op: tree.OpDelete, Session: 11}, &tree.Result{OpResult: tree.OpResult{Err: wire.ErrSessionExpired}})
+	h.Add(14, &tree.Transaction{Op: tree.OpCloseSession, Session: 11}, &tree.Result{})
+	h.Add(15, &tree.Transaction{Op: tree.OpDelete, Session: 11}, &tree.Result{OpResult: tree.OpResult{Err: wire.ErrSessionExpired}})
 	require.EqualValues(t, 1000, h.Bytes())
 }
 
 func TestNoHistoryHasNoReceipts(t *testing.T) {
 	h := New(0, floor)
-	h.Forget(11)
-	_, complete := h.Receipts(1, 11)
+	h.Clear(11)
+	_, complete := h.ResultsAfter(1, 11)
 	require.False(t, complete)
 	require.Zero(t, h.Bytes())
 }
 
 func TestShortAndLongRequestsHaveTheirFingerprints(t *testing.T) {
 	h := New(10_000, floor)
-	h.CopyRequests()
+	h.StoreRequestCopies()
 	paths := []string{strings.Repeat("x", requestBytesMax), strings.Repeat("x", requestBytesMax+1)}
 	noteCreate(h, 11, 1, paths[0])
 	noteCreate(h, 12, 1, paths[1])
-	receipts, _ := h.Receipts(1, floor)
+	receipts, _ := h.ResultsAfter(1, floor)
 	require.Equal(t, paths, createdPaths(t, receipts))
 }
 
@@ -127,15 +127,15 @@ func TestCapacityIsThatOfTheManual(t *testing.T) {
 		noteCreate(h, floor+1, 1, "/first")
 		write := &tree.Transaction{Op: tree.OpSetData, Session: 2, Body: make([]byte, 130)}
 		for n := range results {
-			h.Note(floor+2+n, write, &tree.Result{})
+			h.Add(floor+2+n, write, &tree.Result{})
 		}
-		_, complete := h.Receipts(1, floor)
+		_, complete := h.ResultsAfter(1, floor)
 		return complete
 	}
 	require.True(t, holds(New(8<<20, floor), 70_000))
 	require.False(t, holds(New(8<<20, floor), 90_000))
 	copying := New(8<<20, floor)
-	copying.CopyRequests()
+	copying.StoreRequestCopies()
 	require.True(t, holds(copying, 35_000))
 }
 
@@ -152,12 +152,12 @@ func TestOnlyTheWriterGetsAResult(t *testing.T) {
 	anna, bert := tree.Identity{Scheme: "sasl", ID: "anna"}, tree.Identity{Scheme: "sasl", ID: "bert"}
 	h := New(1000, floor)
 	for i, writer := range [][]tree.Identity{{here}, {here, anna}, {here}} {
-		h.Note(zxid.Zxid(11+i), &tree.Transaction{Op: tree.OpSetData, Session: 1, Identities: tree.NewIdentities(writer)}, &tree.Result{})
+		h.Add(zxid.Zxid(11+i), &tree.Transaction{Op: tree.OpSetData, Session: 1, Identities: tree.NewIdentities(writer)}, &tree.Result{})
 	}
-	receipts, _ := h.Receipts(1, floor)
+	receipts, _ := h.ResultsAfter(1, floor)
 	sameRights := false
 	allows := func(client ...tree.Identity) bool {
-		_, allowed := Frames(receipts, tree.NewIdentities(client), func(netip.Addr) bool { return sameRights })
+		_, allowed := EncodeIfAuthorized(receipts, tree.NewIdentities(client), func(netip.Addr) bool { return sameRights })
 		return allowed
 	}
 	require.True(t, allows(here, bert, anna))

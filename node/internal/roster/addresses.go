@@ -21,8 +21,8 @@ type parsedLine struct {
 	dialable string
 }
 
-// lineFor takes a member, which is zero if it has no addresses.
-func lineFor(at wire.EnsembleServer) parsedLine {
+// parsedLineOf takes a member, which is zero if it has no addresses.
+func parsedLineOf(at wire.EnsembleServer) parsedLine {
 	if at.Host == "" {
 		return parsedLine{}
 	}
@@ -42,8 +42,8 @@ type row struct {
 func newRow(m zab.Member) row { return row{m, storedLine(&m)} }
 
 func storedLine(m *zab.Member) parsedLine {
-	if at, hasAddresses := addressing.Stored(m); hasAddresses {
-		return lineFor(at)
+	if at, hasAddresses := addressing.ParseMember(m); hasAddresses {
+		return parsedLineOf(at)
 	}
 	return parsedLine{}
 }
@@ -65,7 +65,7 @@ type addresses struct {
 	// edited is its row in the file of this server's node table, if an operator has changed its address there since
 	// this server started.
 	edited parsedLine
-	// named is the line under which a guest is about to become a member; see Roster.Name.
+	// named is the line under which a guest is about to become a member; see Roster.AllowFutureMembers.
 	named parsedLine
 	// announced is the line that the server gives for itself. It may be dialed, but proves nothing.
 	announced parsedLine
@@ -96,9 +96,9 @@ func (a *addresses) lineOf(m *zab.Member) parsedLine {
 	return storedLine(m)
 }
 
-// expected returns the addresses at which the server should be: first those in the configurations in force, the newest
+// expectedAddresses returns the addresses at which the server should be: first those in the configurations in force, the newest
 // first, and then those in the node tables of this server and of other members.
-func (a *addresses) expected() []string {
+func (a *addresses) expectedAddresses() []string {
 	var list []string
 	for i := range a.configured {
 		list = append(list, a.configured[i].dialable)
@@ -110,11 +110,11 @@ func (a *addresses) expected() []string {
 	return slices.DeleteFunc(list, func(address string) bool { return address == "" })
 }
 
-// verified reports whether a data directory has answered at one of its server's expected addresses. That is enough to
-// let it receive the cluster's data, but not to let it vote; see View.AtAddress. If the server has no expected address,
+// hasAnsweredAtExpectedAddress reports whether a data directory has answered at one of its server's expected addresses. That is enough to
+// let it receive the cluster's data, but not to let it vote; see View.HasAnsweredAtAddress. If the server has no expected address,
 // every data directory counts as verified.
-func (a *addresses) verified(inc zab.Incarnation) bool {
-	expected := a.expected()
+func (a *addresses) hasAnsweredAtExpectedAddress(inc zab.Incarnation) bool {
+	expected := a.expectedAddresses()
 	if len(expected) == 0 {
 		return true
 	}
@@ -123,17 +123,17 @@ func (a *addresses) verified(inc zab.Incarnation) bool {
 	})
 }
 
-// atAddress is View.AtAddress.
-func (a *addresses) atAddress(m *zab.Member, inc zab.Incarnation) bool {
+// hasAnsweredAtMemberAddress is View.HasAnsweredAtAddress.
+func (a *addresses) hasAnsweredAtMemberAddress(m *zab.Member, inc zab.Incarnation) bool {
 	address := a.lineOf(m).dialable
 	if address == "" {
-		return a.verified(inc)
+		return a.hasAnsweredAtExpectedAddress(inc)
 	}
 	return slices.Contains(a.replies, reply{address, inc})
 }
 
-// boundDirectory returns the data directory whose votes count for a server; zero if there is none.
-func (a *addresses) boundDirectory() zab.Incarnation {
+// votingIncarnation returns the data directory whose votes count for a server; zero if there is none.
+func (a *addresses) votingIncarnation() zab.Incarnation {
 	for _, configured := range a.configured {
 		if configured.Incarnation != (zab.Incarnation{}) {
 			return configured.Incarnation
@@ -142,19 +142,19 @@ func (a *addresses) boundDirectory() zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// preferredDirectory returns the data directory that wins if several use a member's number; zero if that is unknown.
+// preferredIncarnation returns the data directory that wins if several use a member's number; zero if that is unknown.
 // For a voter, the configuration names it. The configuration is not updated when an observer gets a new data directory,
 // so for an observer it is the one that answers at its address.
-func (a *addresses) preferredDirectory() zab.Incarnation {
+func (a *addresses) preferredIncarnation() zab.Incarnation {
 	votes := slices.ContainsFunc(a.configured, func(m row) bool { return m.Voter })
 	if votes || len(a.configured) == 0 {
-		return a.boundDirectory()
+		return a.votingIncarnation()
 	}
-	return a.directoryAt(a.configured[0].dialable)
+	return a.incarnationAt(a.configured[0].dialable)
 }
 
-// directoryAt returns the data directory that has last answered at an address; zero for none.
-func (a *addresses) directoryAt(address string) zab.Incarnation {
+// incarnationAt returns the data directory that has last answered at an address; zero for none.
+func (a *addresses) incarnationAt(address string) zab.Incarnation {
 	for _, known := range a.replies {
 		if known.address == address {
 			return known.incarnation
@@ -163,10 +163,10 @@ func (a *addresses) directoryAt(address string) zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// reachedAt returns another server's current host if the node table with which this server was started has an outdated
+// movedHost returns another server's current host if the node table with which this server was started has an outdated
 // host for it; "" otherwise. The current host is the one at which the given data directory has answered. That host is
 // taken from the edited file of the node table, or from the configuration, as after 'node replace'.
-func (a *addresses) reachedAt(inc zab.Incarnation) string {
+func (a *addresses) movedHost(inc zab.Incarnation) string {
 	if n := len(a.replies); n > 0 && a.replies[n-1] == (reply{a.edited.dialable, inc}) {
 		return a.edited.server.Host
 	}
@@ -181,11 +181,11 @@ func (a *addresses) reachedAt(inc zab.Incarnation) string {
 	return ""
 }
 
-// Answered notes which data directory answered when this server dialled a server_port, and reports whether that is new.
+// NoteDialAnswered notes which data directory answered when this server dialled a server_port, and reports whether that is new.
 // The reply counts even if the other server refused the connection, as a server without data does until it knows its
 // cluster.
-func (r *Roster) Answered(id zxid.ServerID, inc zab.Incarnation, address string) (isNew bool) {
-	return r.recordUnlessFull(id).noteReply(address, inc)
+func (r *Roster) NoteDialAnswered(id zxid.ServerID, inc zab.Incarnation, address string) (isNew bool) {
+	return r.findOrAddUnlessFull(id).noteReply(address, inc)
 }
 
 func (a *addresses) noteReply(address string, inc zab.Incarnation) (isNew bool) {
@@ -204,13 +204,13 @@ func appendLimited[V any](list []V, v V, limit int) []V {
 	return append(list[excess:], v)
 }
 
-// Announce stores the line that a server gives for itself, and reports whether that is new.
-func (r *Roster) Announce(id zxid.ServerID, at wire.EnsembleServer) (isNew bool) {
-	parsed := lineFor(at)
+// SetAnnouncedAddress stores the line that a server gives for itself, and reports whether that is new.
+func (r *Roster) SetAnnouncedAddress(id zxid.ServerID, at wire.EnsembleServer) (isNew bool) {
+	parsed := parsedLineOf(at)
 	if parsed.dialable == "" {
 		return false
 	}
-	s := r.recordUnlessFull(id)
+	s := r.findOrAddUnlessFull(id)
 	if s.announced.server.Line() == parsed.server.Line() {
 		return false
 	}
@@ -218,14 +218,14 @@ func (r *Roster) Announce(id zxid.ServerID, at wire.EnsembleServer) (isNew bool)
 	return true
 }
 
-// NoteFile stores the line that the file of this server's node table now has for a server, and reports whether Contacts
+// SetTableFileAddress stores the line that the file of this server's node table now has for a server, and reports whether Contacts
 // may have changed.
-func (r *Roster) NoteFile(id zxid.ServerID, at wire.EnsembleServer) (changed bool) {
+func (r *Roster) SetTableFileAddress(id zxid.ServerID, at wire.EnsembleServer) (changed bool) {
 	s := r.servers[id]
 	if s == nil {
 		return false
 	}
-	inFile := lineFor(at)
+	inFile := parsedLineOf(at)
 	if s.listed != nil && inFile.dialable == s.listed.dialable {
 		inFile = parsedLine{}
 	}
@@ -234,8 +234,8 @@ func (r *Roster) NoteFile(id zxid.ServerID, at wire.EnsembleServer) (changed boo
 	return changed
 }
 
-func placeOf(s *wire.EnsembleServer) addressing.Place {
-	return addressing.Place{ServerAddress: s.ElectionAddress(), LeaderAddress: s.QuorumAddress()}
+func peerAddressesOf(s *wire.EnsembleServer) addressing.PeerAddresses {
+	return addressing.PeerAddresses{ElectionAddress: s.ElectionAddress(), LeaderAddress: s.QuorumAddress()}
 }
 
 // Contacts returns the servers to connect to: the members, and the guests, which are connected without being members.
@@ -247,10 +247,10 @@ func (r *Roster) Contacts() []addressing.Contact {
 		case pass.CallsOnly:
 			contacts = append(contacts, addressing.Contact{ID: id})
 		case r.servers[id].named.valid:
-			contacts.add(id, placeOf(&r.servers[id].named.server))
-			contacts.add(id, placeOf(&pass.At))
+			contacts.add(id, peerAddressesOf(&r.servers[id].named.server))
+			contacts.add(id, peerAddressesOf(&pass.At))
 		default:
-			contacts = append(contacts, addressing.Contact{ID: id, Places: []addressing.Place{placeOf(&pass.At)}})
+			contacts = append(contacts, addressing.Contact{ID: id, Addresses: []addressing.PeerAddresses{peerAddressesOf(&pass.At)}})
 		}
 	}
 	return contacts
@@ -260,47 +260,47 @@ func (r *Roster) Contacts() []addressing.Contact {
 // server may have moved, they are followed by the addresses in the node table, in its edited file, and in the servers'
 // own hellos.
 func (r *Roster) memberContacts() (contacts contactList) {
-	add := func(id zxid.ServerID, at addressing.Place) {
+	add := func(id zxid.ServerID, at addressing.PeerAddresses) {
 		if id != r.opt.Self {
 			contacts.add(id, at)
 		}
 	}
 	members := make(map[zxid.ServerID]bool)
 	for _, cfg := range slices.Backward(r.inForce) {
-		foreign := r.isForeign(cfg)
+		foreign := r.isConfigUnrelatedToTable(cfg)
 		for i := range cfg.Members {
 			m := &cfg.Members[i]
 			members[m.ID] = true
 			if l := r.find(m.ID).lineOf(m); l.valid && !foreign {
-				add(m.ID, placeOf(&l.server))
+				add(m.ID, peerAddressesOf(&l.server))
 			}
 		}
 	}
 	// A server that is the only member also dials the others of its node table, because they may have bootstrapped a
-	// cluster of their own (RivalError).
+	// cluster of their own (DuplicateClusterError).
 	alone := len(members) < 2
 	for _, listed := range r.opt.Contacts {
 		if alone || r.opt.Joins || members[listed.ID] {
-			for _, at := range listed.Places {
+			for _, at := range listed.Addresses {
 				add(listed.ID, at)
 			}
 		}
 	}
-	for _, id := range r.numbers() {
+	for _, id := range r.serverIDs() {
 		for _, l := range []parsedLine{r.servers[id].edited, r.servers[id].announced} {
 			if l.dialable != "" && (members[id] || contacts.index(id) >= 0) {
-				add(id, placeOf(&l.server))
+				add(id, peerAddressesOf(&l.server))
 			}
 		}
 	}
 	return contacts
 }
 
-// isForeign reports whether this server knows a configuration only from its data directory: the node table has none of
+// isConfigUnrelatedToTable reports whether this server knows a configuration only from its data directory: the node table has none of
 // its addresses, and no member has announced one of them. The data directory may then be a copy, as in a staging
 // cluster, and the original servers may run at those addresses. So they are not dialled
 // (rule settings-lead-to-a-cluster).
-func (r *Roster) isForeign(cfg *zab.Configuration) bool {
+func (r *Roster) isConfigUnrelatedToTable(cfg *zab.Configuration) bool {
 	if r.knewCluster && cfg.Member(r.opt.Self) == nil {
 		return false // this server is a guest; new members do not dial it, so it must dial them at any address
 	}
@@ -321,10 +321,10 @@ func (l *parsedLine) isSameServer(other *wire.EnsembleServer) bool {
 	return l.server.ElectionPort == other.ElectionPort || other.ClientPort != 0 && l.server.ClientPort == other.ClientPort
 }
 
-// StartedElsewhere reports whether this server refuses to dial the addresses that its data directory has for the other
-// members, because its own settings name none of them; see isForeign.
-func (r *Roster) StartedElsewhere() bool {
-	return len(r.inForce) > 0 && r.isForeign(r.inForce[len(r.inForce)-1])
+// TableContradictsStoredAddresses reports whether this server refuses to dial the addresses that its data directory has for the other
+// members, because its own settings name none of them; see isConfigUnrelatedToTable.
+func (r *Roster) TableContradictsStoredAddresses() bool {
+	return len(r.inForce) > 0 && r.isConfigUnrelatedToTable(r.inForce[len(r.inForce)-1])
 }
 
 type contactList []addressing.Contact
@@ -334,23 +334,23 @@ func (l contactList) index(id zxid.ServerID) int {
 }
 
 // add adds a pair of addresses of a server, unless it is incomplete or already listed.
-func (l *contactList) add(id zxid.ServerID, at addressing.Place) {
-	if at.ServerAddress == "" || at.LeaderAddress == "" {
+func (l *contactList) add(id zxid.ServerID, at addressing.PeerAddresses) {
+	if at.ElectionAddress == "" || at.LeaderAddress == "" {
 		return
 	}
 	i := l.index(id)
 	if i < 0 {
-		*l = append(*l, addressing.Contact{ID: id, Places: []addressing.Place{at}})
+		*l = append(*l, addressing.Contact{ID: id, Addresses: []addressing.PeerAddresses{at}})
 		return
 	}
 	contact := &(*l)[i]
-	if !slices.Contains(contact.Places, at) {
-		contact.Places = append(contact.Places, at)
+	if !slices.Contains(contact.Addresses, at) {
+		contact.Addresses = append(contact.Addresses, at)
 	}
 }
 
-// Listeners returns the servers that get this one's heartbeats whether or not they are members.
-func (r *Roster) Listeners() (ids []zxid.ServerID) {
+// HeartbeatRecipients returns the servers that get this one's heartbeats whether or not they are members.
+func (r *Roster) HeartbeatRecipients() (ids []zxid.ServerID) {
 	if r.opt.Joins {
 		// The members in this server's log may be outdated. Those in the options come from the cluster itself.
 		for _, listed := range r.opt.Contacts {
@@ -360,7 +360,7 @@ func (r *Roster) Listeners() (ids []zxid.ServerID) {
 	return append(ids, r.Guests()...)
 }
 
-// AtAddress is like View.AtAddress, but works for any server that has a record in the roster.
-func (r *Roster) AtAddress(m *zab.Member, inc zab.Incarnation) bool {
-	return r.find(m.ID).atAddress(m, inc)
+// HasAnsweredAtAddress is like View.HasAnsweredAtAddress, but works for any server that has a record in the roster.
+func (r *Roster) HasAnsweredAtAddress(m *zab.Member, inc zab.Incarnation) bool {
+	return r.find(m.ID).hasAnsweredAtMemberAddress(m, inc)
 }

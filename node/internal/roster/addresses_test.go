@@ -24,7 +24,7 @@ func runningRoster() (*Roster, *zab.Configuration) {
 		}
 	}
 	r := New(Options{Self: 1, Table: table})
-	r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+	r.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
 	return r, cfg
 }
 
@@ -33,14 +33,14 @@ func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 	for id, address := range map[zxid.ServerID]string{2: "a2:2", 3: "a3:2", 4: "a4:2"} {
 		r, _ := runningRoster()
 		follows := func(inc zab.Incarnation) error { // both claim the right address
-			_, err := r.Greet(&Hello{Server: id, Incarnation: inc, Follows: true, At: parsed(fmt.Sprintf("server.%d=a%d:1:2", id, id))})
+			_, err := r.CheckHello(&Hello{Server: id, Incarnation: inc, Follows: true, At: parsed(fmt.Sprintf("server.%d=a%d:1:2", id, id))})
 			return err
 		}
-		r.Answered(id, outsider, "elsewhere:2")
+		r.NoteDialAnswered(id, outsider, "elsewhere:2")
 		if err := follows(empty); err == nil {
 			t.Errorf("server %d follows before it has answered", id)
 		}
-		r.Answered(id, empty, address)
+		r.NoteDialAnswered(id, empty, address)
 		if err := follows(empty); err != nil {
 			t.Errorf("server %d has answered: %v", id, err)
 		}
@@ -53,7 +53,7 @@ func TestEmptyServersMustAnswerAtTheirAddress(t *testing.T) {
 func TestOnlyAMovedServerNeedsReplacing(t *testing.T) {
 	for host, moved := range map[string]bool{"a3": false, "0.0.0.0": false, "elsewhere": true} {
 		r, _ := runningRoster()
-		_, err := r.Greet(&Hello{Server: 3, Incarnation: zab.Incarnation{8}, At: parsed("server.3=" + host + ":1:2")})
+		_, err := r.CheckHello(&Hello{Server: 3, Incarnation: zab.Incarnation{8}, At: parsed("server.3=" + host + ":1:2")})
 		require.ErrorContains(t, err, "not the one that answers at a3:2")
 		require.Equal(t, moved, strings.Contains(err.Error(), "node replace"), err)
 	}
@@ -63,17 +63,17 @@ func TestOnlyAMovedServerNeedsReplacing(t *testing.T) {
 func TestOneTableGivesNoVote(t *testing.T) {
 	r, cfg := runningRoster()
 	moved := Hello{Server: 2, Incarnation: zab.Incarnation{8}, Dialled: true, Address: "b2:2"}
-	if _, err := r.Greet(&moved); err == nil {
+	if _, err := r.CheckHello(&moved); err == nil {
 		t.Error("the member's address is not tried, although it may lead to the same server")
 	}
-	if _, err := r.Greet(&moved); err != nil {
+	if _, err := r.CheckHello(&moved); err != nil {
 		t.Errorf("at the address in the node table: %v", err)
 	}
 	voter := cfg.Member(2)
-	if r.View().AtAddress(voter, moved.Incarnation) {
+	if r.View().HasAnsweredAtAddress(voter, moved.Incarnation) {
 		t.Error("it gets the vote before the members have followed the table")
 	}
-	if voter.Address = "b2:1:2"; !r.View().AtAddress(voter, moved.Incarnation) {
+	if voter.Address = "b2:1:2"; !r.View().HasAnsweredAtAddress(voter, moved.Incarnation) {
 		t.Error("it gets no vote after the members have followed the table")
 	}
 }
@@ -83,13 +83,13 @@ func TestMembersDisplaceOutsiders(t *testing.T) {
 	table, _ := runningRoster()
 	r := New(Options{Self: 1, Table: table.opt.Table})
 	member, outsider := zab.Incarnation{2}, zab.Incarnation{9}
-	r.Answered(2, member, "b2:2")
-	if v, err := r.Greet(&Hello{Server: 2, Incarnation: member, Present: outsider}); err != nil || !v.Replace {
+	r.NoteDialAnswered(2, member, "b2:2")
+	if v, err := r.CheckHello(&Hello{Server: 2, Incarnation: member, Present: outsider}); err != nil || !v.Replace {
 		t.Errorf("the member after the outsider: %+v, %v", v, err)
 	}
 	for _, hello := range []Hello{{Present: member}, {Follows: true}} {
 		hello.Server, hello.Incarnation = 2, outsider
-		if _, err := r.Greet(&hello); err == nil {
+		if _, err := r.CheckHello(&hello); err == nil {
 			t.Errorf("accepted: %+v", hello)
 		}
 	}
@@ -100,16 +100,16 @@ func TestGuestsDisplaceOutsiders(t *testing.T) {
 	r, cfg := runningRoster()
 	guest := Hello{Server: 5, Incarnation: zab.Incarnation{5}, Cluster: cfg.Cluster, At: parsed("server.5=a5:1:2")}
 	outsider := Hello{Server: 5, Incarnation: zab.Incarnation{9}, At: parsed("server.5=x5:1:2")}
-	_, err := r.Greet(&outsider)
+	_, err := r.CheckHello(&outsider)
 	require.NoError(t, err)
 	guest.Present, outsider.Present = outsider.Incarnation, guest.Incarnation
-	if v, err := r.Greet(&guest); err != nil || !v.Replace {
+	if v, err := r.CheckHello(&guest); err != nil || !v.Replace {
 		t.Errorf("the guest after the outsider: %+v, %v", v, err)
 	}
-	if v, err := r.Greet(&guest); err != nil || !v.Replace { // its first handshake may have failed, so the outsider is still connected
+	if v, err := r.CheckHello(&guest); err != nil || !v.Replace { // its first handshake may have failed, so the outsider is still connected
 		t.Errorf("the guest's second attempt: %+v, %v", v, err)
 	}
-	if _, err := r.Greet(&outsider); err == nil {
+	if _, err := r.CheckHello(&outsider); err == nil {
 		t.Error("the outsider has displaced the guest")
 	}
 	if pass, _ := r.Guest(5); pass.At.Host != "a5" {
@@ -121,13 +121,13 @@ func TestGuestsDisplaceOutsiders(t *testing.T) {
 func TestTableOfAnotherMemberGivesData(t *testing.T) {
 	r, cfg := runningRoster()
 	moved := Hello{Server: 2, Incarnation: zab.Incarnation{8}, Follows: true, TableHash: 6, At: parsed("server.2=c2:1:2")}
-	r.Answered(2, moved.Incarnation, "c2:2")
-	if v, err := r.Greet(&moved); err == nil || v.Moved {
+	r.NoteDialAnswered(2, moved.Incarnation, "c2:2")
+	if v, err := r.CheckHello(&moved); err == nil || v.Moved {
 		t.Errorf("before a member has its table: %+v, %v", v, err)
 	}
-	_, err := r.Greet(&Hello{Server: 3, Incarnation: zab.Incarnation{3}, Cluster: cfg.Cluster, TableHash: 6})
+	_, err := r.CheckHello(&Hello{Server: 3, Incarnation: zab.Incarnation{3}, Cluster: cfg.Cluster, TableHash: 6})
 	require.NoError(t, err)
-	if v, err := r.Greet(&moved); err != nil || !v.Moved || r.View().AtAddress(cfg.Member(2), moved.Incarnation) {
+	if v, err := r.CheckHello(&moved); err != nil || !v.Moved || r.View().HasAnsweredAtAddress(cfg.Member(2), moved.Incarnation) {
 		t.Errorf("want data, but no vote: %+v, %v", v, err)
 	}
 }
@@ -136,12 +136,12 @@ func TestTableOfAnotherMemberGivesData(t *testing.T) {
 func TestServerLearnsTheEditedHostOnlyThere(t *testing.T) {
 	for _, host := range []string{"a2", "c2"} {
 		r, cfg := runningRoster()
-		r.NoteFile(2, parsed("server.2=c2:1:2"))
+		r.SetTableFileAddress(2, parsed("server.2=c2:1:2"))
 		call := runOf(cfg, "0.0.0.0", 2)
-		_, err := r.Greet(call)
+		_, err := r.CheckHello(call)
 		require.ErrorContains(t, err, "has not answered yet")
 		greet(t, r, answerOf(call, host+":2"))
-		verdict, err := r.Greet(call)
+		verdict, err := r.CheckHello(call)
 		require.NoError(t, err)
 		require.Equal(t, host, verdict.ReachedAt)
 	}

@@ -2,12 +2,12 @@ package roster
 
 import "slices"
 
-// caller is a hello, together with what is known about where its sender runs. The checks of Greet only read it.
-type caller struct {
+// incomingPeer is a hello, together with what is known about where its sender runs. The checks of CheckHello only read it.
+type incomingPeer struct {
 	*Hello
-	claimed   parsedLine // the line that it gives for itself
-	record    *server    // the record for its number, as it was before this hello
-	directory *directory // nil if its data directory is unknown
+	claimed   parsedLine   // the line that it gives for itself
+	record    *server      // the record for its number, as it was before this hello
+	directory *dataDirInfo // nil if its data directory is unknown
 
 	// addresses holds the addresses from the server's record, plus what this hello adds.
 	addresses addresses
@@ -24,43 +24,43 @@ type caller struct {
 	runsAtAddress    bool
 }
 
-// locate works out where the sender of a hello is. It changes nothing.
-func (r *Roster) locate(h *Hello) *caller {
+// identifyPeer works out where the sender of a hello is. It changes nothing.
+func (r *Roster) identifyPeer(h *Hello) *incomingPeer {
 	s := r.find(h.Server)
-	c := &caller{
+	c := &incomingPeer{
 		Hello:     h,
-		claimed:   lineFor(h.At),
+		claimed:   parsedLineOf(h.At),
 		record:    s,
-		directory: s.directory(h.Incarnation),
+		directory: s.dataDir(h.Incarnation),
 		addresses: s.addresses,
 	}
 	c.firstReply = c.addresses.noteReply(h.Address, h.Incarnation)
-	c.moved = c.isNewDirectory() && r.hasMoved(c)
+	c.moved = c.hasNewDataDir() && r.hasMoved(c)
 	if c.moved {
 		c.addresses.moved = c.claimed.dialable
 	}
-	if c.directory != nil && s.belongsAt(c.directory.answeredAt) {
+	if c.directory != nil && s.isConfiguredAt(c.directory.answeredAt) {
 		c.holder = c.directory.answeredRun
 	}
-	c.answersAtAddress = h.Dialled && s.belongsAt(h.Address)
+	c.answersAtAddress = h.Dialled && s.isConfiguredAt(h.Address)
 	c.runsAtAddress = c.answersAtAddress || h.Run == c.holder
 	return c
 }
 
-// isNewDirectory reports whether the caller has a member's number, but not the data directory that the configuration
+// hasNewDataDir reports whether the caller has a member's number, but not the data directory that the configuration
 // has for that member.
-func (c *caller) isNewDirectory() bool {
-	return c.record.relation.isMember() && c.record.boundDirectory() != c.Incarnation
+func (c *incomingPeer) hasNewDataDir() bool {
+	return c.record.relation.isMember() && c.record.votingIncarnation() != c.Incarnation
 }
 
-// asksForHost reports whether the caller has a host such as 0.0.0.0 in its own line, and so needs to learn its real
+// hasWildcardHost reports whether the caller has a host such as 0.0.0.0 in its own line, and so needs to learn its real
 // host from the reply.
-func (c *caller) asksForHost() bool { return c.claimed.valid && c.claimed.dialable == "" }
+func (c *incomingPeer) hasWildcardHost() bool { return c.claimed.valid && c.claimed.dialable == "" }
 
-// belongsAt reports whether a configuration or a node table has this address for the server. For a member without any
+// isConfiguredAt reports whether a configuration or a node table has this address for the server. For a member without any
 // addresses, it returns true for every address.
-func (s *server) belongsAt(address string) bool {
-	expected := s.expected()
+func (s *server) isConfiguredAt(address string) bool {
+	expected := s.expectedAddresses()
 	if len(expected) == 0 {
 		return s.relation.isMember()
 	}
@@ -70,8 +70,8 @@ func (s *server) belongsAt(address string) bool {
 // hasMoved reports whether the caller has a new address, and the same node table as another member. That member's table
 // then has the new address too, which vouches for it. So a server that has moved can get data while the others are
 // restarted with the new table one by one, whichever of them leads.
-func (r *Roster) hasMoved(c *caller) bool {
-	if c.TableHash == 0 || c.claimed.dialable == "" || slices.Contains(c.record.expected(), c.claimed.dialable) {
+func (r *Roster) hasMoved(c *incomingPeer) bool {
+	if c.TableHash == 0 || c.claimed.dialable == "" || slices.Contains(c.record.expectedAddresses(), c.claimed.dialable) {
 		return false
 	}
 	for id, other := range r.servers {

@@ -14,20 +14,20 @@ func TestOnlyALoneFounderIsClaimed(t *testing.T) {
 	claim := func(members []zab.Member, at zxid.Zxid, h Hello) error {
 		r := New(Options{Self: 1, Table: members})
 		cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: members}
-		r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+		r.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
 		r.NoteCommitted(at)
-		return r.Claim(&h)
+		return r.CheckMemberOfOtherCluster(&h)
 	}
 	founding, other := zxid.New(1, 0), [16]byte{8}
 	call := Hello{Server: 2, Cluster: other}
-	require.ErrorAs(t, claim(members[:1], founding, call), new(*ClaimedError))
+	require.ErrorAs(t, claim(members[:1], founding, call), new(*MemberOfOtherClusterError))
 
 	require.NoError(t, claim(members, founding, call), "it is not alone")
 	require.NoError(t, claim(members[:1], founding+5, call), "it was restored, or has had other members")
 	for name, h := range map[string]Hello{
 		"its own cluster": {Server: 2, Cluster: [16]byte{7}},
 		"a new server":    {Server: 2},
-		"a backup":        {Server: HelperNumbers, Cluster: other},
+		"a backup":        {Server: FirstTransientID, Cluster: other},
 		"a reply":         {Server: 2, Cluster: other, Dialled: true},
 	} {
 		require.NoError(t, claim(members[:1], founding, h), name)
@@ -51,9 +51,9 @@ func TestOldRowAdmitsNobody(t *testing.T) {
 		r := New(c.opt)
 		for _, members := range [][]zab.Member{table, table[:1]} {
 			cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: members, Table: 5}
-			r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+			r.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
 		}
-		r.Answered(2, emptied.Incarnation, "b:2")
+		r.NoteDialAnswered(2, emptied.Incarnation, "b:2")
 		if err := greetFollower(r, emptied); c.admits {
 			require.NoError(t, err, name)
 		} else {

@@ -17,13 +17,13 @@ func helloThatCallsOnly(id zxid.ServerID) *Hello {
 
 // rosterWithLargeNumbers has a member and a row of the node table in the range of commands.
 func rosterWithLargeNumbers() *Roster {
-	r := New(Options{Self: 1, Table: []zab.Member{{ID: 1}, {ID: 2, Address: "a:1:2"}, {ID: HelperNumbers + 2, Address: "c:1:2"}}})
+	r := New(Options{Self: 1, Table: []zab.Member{{ID: 1}, {ID: 2, Address: "a:1:2"}, {ID: FirstTransientID + 2, Address: "c:1:2"}}})
 	cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: []zab.Member{
 		{ID: 1, Voter: true},
 		{ID: 2, Voter: true, Address: "a:1:2", Incarnation: zab.Incarnation{9}},
-		{ID: HelperNumbers + 1, Voter: true, Address: "b:1:2", Incarnation: zab.Incarnation{9}},
+		{ID: FirstTransientID + 1, Voter: true, Address: "b:1:2", Incarnation: zab.Incarnation{9}},
 	}}
-	r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+	r.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
 	return r
 }
 
@@ -35,26 +35,26 @@ func TestWhoGetsAReturnConnection(t *testing.T) {
 		proof      string
 		refusal    string
 	}{
-		"a command with its lease":       {id: HelperNumbers, permission: LetIn},
-		"a command with an unused token": {id: HelperNumbers, permission: Invited},
-		"a command without a token":      {id: HelperNumbers, refusal: "has no token"},
-		"a command with a wrong token":   {id: HelperNumbers, proof: "x", refusal: "token is not valid"},
+		"a command with its lease":       {id: FirstTransientID, permission: LetIn},
+		"a command with an unused token": {id: FirstTransientID, permission: Invited},
+		"a command without a token":      {id: FirstTransientID, refusal: "has no token"},
+		"a command with a wrong token":   {id: FirstTransientID, proof: "x", refusal: "token is not valid"},
 		"a member":                       {id: 2, permission: LetIn, refusal: mustAnswer},
 		"a joining server":               {id: 4, permission: LetIn, refusal: mustAnswer},
-		"a member with a large number":   {id: HelperNumbers + 1, permission: LetIn, refusal: mustAnswer},
-		"a row with a large number":      {id: HelperNumbers + 2, permission: LetIn, refusal: mustAnswer},
+		"a member with a large number":   {id: FirstTransientID + 1, permission: LetIn, refusal: mustAnswer},
+		"a row with a large number":      {id: FirstTransientID + 2, permission: LetIn, refusal: mustAnswer},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := rosterWithLargeNumbers()
 			h := helloThatCallsOnly(test.id)
-			_, err := r.Greet(h)
+			_, err := r.CheckHello(h)
 			require.NoError(t, err, "anybody may take part in elections")
 			contacts := contactList(r.Contacts())
-			isDialled := len(contacts[contacts.index(test.id)].Places) > 0
+			isDialled := len(contacts[contacts.index(test.id)].Addresses) > 0
 			require.Equal(t, test.refusal == mustAnswer, isDialled)
 
 			h.Receives, h.Permission, h.Proof = true, test.permission, []byte(test.proof)
-			_, err = r.Greet(h)
+			_, err = r.CheckHello(h)
 			if test.refusal == "" {
 				require.NoError(t, err)
 			} else {
@@ -66,22 +66,22 @@ func TestWhoGetsAReturnConnection(t *testing.T) {
 
 func TestReturnConnectionEarnsNoPassForTheData(t *testing.T) {
 	r := rosterWithLargeNumbers()
-	h := helloThatCallsOnly(HelperNumbers)
+	h := helloThatCallsOnly(FirstTransientID)
 	h.Receives, h.Permission = true, LetIn
-	_, err := r.Greet(h)
+	_, err := r.CheckHello(h)
 	require.NoError(t, err)
 
-	revoked := helloThatCallsOnly(HelperNumbers)
+	revoked := helloThatCallsOnly(FirstTransientID)
 	revoked.Follows = true
-	_, err = r.Greet(revoked)
+	_, err = r.CheckHello(revoked)
 	require.ErrorContains(t, err, "has no token")
 }
 
 func TestCommandOfAnEarlierReleaseIsDialled(t *testing.T) {
 	r := rosterWithLargeNumbers()
-	h := helloThatCallsOnly(HelperNumbers)
+	h := helloThatCallsOnly(FirstTransientID)
 	h.CallsOnly = false
-	_, err := r.Greet(h)
+	_, err := r.CheckHello(h)
 	require.NoError(t, err)
-	require.Contains(t, r.Contacts(), addressing.Contact{ID: HelperNumbers, Places: []addressing.Place{{ServerAddress: "d:2", LeaderAddress: "d:1"}}})
+	require.Contains(t, r.Contacts(), addressing.Contact{ID: FirstTransientID, Addresses: []addressing.PeerAddresses{{ElectionAddress: "d:2", LeaderAddress: "d:1"}}})
 }

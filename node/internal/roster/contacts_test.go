@@ -22,13 +22,13 @@ func storedAt(addresses string) *zab.Configuration {
 // commitMembers gives a roster new members, while all servers are connected.
 func commitMembers(r *Roster, addresses string) {
 	cfg := storedAt(addresses)
-	r.Configure(cfg, []*zab.Configuration{cfg}, func(zxid.ServerID) bool { return true })
+	r.SetConfigurations(cfg, []*zab.Configuration{cfg}, func(zxid.ServerID) bool { return true })
 }
 
 func dialledBy(r *Roster) (addresses []string) {
 	for _, contact := range r.Contacts() {
-		for _, at := range contact.Places {
-			addresses = append(addresses, at.ServerAddress)
+		for _, at := range contact.Addresses {
+			addresses = append(addresses, at.ElectionAddress)
 		}
 	}
 	return addresses
@@ -55,21 +55,21 @@ func TestOnlySettingsLeadToACluster(t *testing.T) {
 		r := New(Options{Self: 1, Table: storedAt(test.table).Members})
 		commitMembers(r, production)
 		require.Equal(t, test.dials, len(dialledBy(r)) > 0, name)
-		require.Equal(t, test.dials, !r.StartedElsewhere(), name)
+		require.Equal(t, test.dials, !r.TableContradictsStoredAddresses(), name)
 	}
 }
 
 func TestMemberThatCallsLeadsToTheOthers(t *testing.T) {
 	r := New(Options{Self: 1, Table: storedAt(staging).Members})
 	commitMembers(r, production)
-	r.Announce(2, parsed("server.2=a2:1:2"))
+	r.SetAnnouncedAddress(2, parsed("server.2=a2:1:2"))
 	require.Equal(t, []string{"a2:2", "a3:2"}, dialledBy(r))
 }
 
 func TestRemovedCopyIsNotDialledAtItsOriginal(t *testing.T) {
 	r := New(Options{Self: 1, Table: storedAt(staging).Members})
 	commitMembers(r, production)
-	r.Announce(3, parsed("server.3=b3:1:2"))
+	r.SetAnnouncedAddress(3, parsed("server.3=b3:1:2"))
 	commitMembers(r, "b1:1:2 b2:1:2")
 	require.Equal(t, []string{"b2:2", "b3:2"}, dialledBy(r))
 }

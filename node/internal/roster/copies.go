@@ -17,34 +17,34 @@ import (
 // runBits is the size of the random part of a run number.
 const runBits = 20
 
-// RunNumber returns the number of a server's run. The data directory counts its runs, and the random part distinguishes
+// NewRunID returns the number of a server's run. The data directory counts its runs, and the random part distinguishes
 // runs of two copies of one directory.
-func RunNumber(boot, random uint64) uint64 { return boot<<runBits | random&(1<<runBits-1) }
+func NewRunID(boot, random uint64) uint64 { return boot<<runBits | random&(1<<runBits-1) }
 
-// bootOf extracts from a run number how often the data directory had been started.
-func bootOf(run uint64) uint64 { return run >> runBits }
+// bootCountOf extracts from a run number how often the data directory had been started.
+func bootCountOf(run uint64) uint64 { return run >> runBits }
 
-// Progress returns how far a data directory has got: the higher of its last record and the start of the epoch that it
+// DurableProgress returns how far a data directory has got: the higher of its last record and the start of the epoch that it
 // has promised to follow. It is never 0, and never decreases. A log loses records only to a leader of a higher epoch
 // than theirs, and only after the promise of that epoch is durable.
-func Progress(accepted zxid.Epoch, last zxid.Zxid) zxid.Zxid {
+func DurableProgress(accepted zxid.Epoch, last zxid.Zxid) zxid.Zxid {
 	return max(last, zxid.New(accepted, 0), 1)
 }
 
-// Reported returns the Progress that a message proves its sender to have; 0 for none.
-func Reported(m *zab.Message) zxid.Zxid {
+// ProgressFromMessage returns the Progress that a message proves its sender to have; 0 for none.
+func ProgressFromMessage(m *zab.Message) zxid.Zxid {
 	switch m.Kind {
 	case zab.Acknowledge:
 		return m.Zxid
 	case zab.NewEpoch, zab.AckEpoch:
-		return Progress(m.Epoch, 0)
+		return DurableProgress(m.Epoch, 0)
 	default: // the others say nothing about a disk, or nothing new
 		return 0
 	}
 }
 
-// directory is what this server remembers of another one's data directory.
-type directory struct {
+// dataDirInfo is what this server remembers of another one's data directory.
+type dataDirInfo struct {
 	incarnation zab.Incarnation
 	runs        []uint64  // the last runs that were accepted
 	progress    zxid.Zxid // the highest progress that it has reported as durable, from any address
@@ -56,7 +56,7 @@ type directory struct {
 	answeredAt  string
 
 	current    uint64 // the run that was accepted last
-	secondRuns []secondRun
+	secondRuns []duplicateProcess
 }
 
 const (
@@ -68,8 +68,8 @@ const (
 	runsMax = 8
 )
 
-// directory returns what is known of a data directory, or nil.
-func (s *server) directory(inc zab.Incarnation) *directory {
+// dataDir returns what is known of a data directory, or nil.
+func (s *server) dataDir(inc zab.Incarnation) *dataDirInfo {
 	for _, dir := range s.directories {
 		if dir.incarnation == inc {
 			return dir
@@ -78,27 +78,27 @@ func (s *server) directory(inc zab.Incarnation) *directory {
 	return nil
 }
 
-// noteDirectory makes a data directory the last accepted one of its server. If there are too many, it drops the oldest
+// setCurrentDataDir makes a data directory the last accepted one of its server. If there are too many, it drops the oldest
 // that has no vote.
-func (s *server) noteDirectory(inc zab.Incarnation) *directory {
-	noted := s.directory(inc)
+func (s *server) setCurrentDataDir(inc zab.Incarnation) *dataDirInfo {
+	noted := s.dataDir(inc)
 	if noted == nil {
-		noted = &directory{incarnation: inc}
+		noted = &dataDirInfo{incarnation: inc}
 	}
-	others := slices.DeleteFunc(s.directories, func(dir *directory) bool { return dir == noted })
+	others := slices.DeleteFunc(s.directories, func(dir *dataDirInfo) bool { return dir == noted })
 	if len(others) == directoriesMax {
-		i := slices.IndexFunc(others, func(dir *directory) bool { return dir.incarnation != s.boundDirectory() })
+		i := slices.IndexFunc(others, func(dir *dataDirInfo) bool { return dir.incarnation != s.votingIncarnation() })
 		others = slices.Delete(others, i, i+1)
 	}
 	s.directories = append(others, noted)
 	return noted
 }
 
-// noteAccepted remembers a server that was accepted. The Pass is nil for a member.
-func (s *server) noteAccepted(c *caller, pass *Pass) {
-	dir := s.noteDirectory(c.Incarnation)
+// noteAccepted remembers a server that was accepted. The GuestPass is nil for a member.
+func (s *server) noteAccepted(c *incomingPeer, pass *GuestPass) {
+	dir := s.setCurrentDataDir(c.Incarnation)
 	if pass != nil {
-		dir.unproven = c.empty() && pass.Incarnation != c.Incarnation
+		dir.unproven = c.hasNoData() && pass.Incarnation != c.Incarnation
 	}
 	if s.replaced.directory == c.Incarnation {
 		s.replaced = replacedMachine{}
@@ -113,26 +113,26 @@ func (s *server) noteAccepted(c *caller, pass *Pass) {
 		dir.answeredRun = c.Run
 		dir.answeredAt = c.Address
 	}
-	dir.noteCurrentRun(c)
+	dir.noteCurrentProcess(c)
 	// Use only the epoch of the reported progress. Its counter may include records of a torn write, which the server's
 	// next run no longer has.
-	dir.progress = max(dir.progress, Progress(c.Progress.Epoch(), 0))
+	dir.progress = max(dir.progress, DurableProgress(c.Progress.Epoch(), 0))
 }
 
-// NoteDurable notes what a server has reported as durable. inc is zero for a heartbeat, which comes from the data directory
+// NoteDurableProgress notes what a server has reported as durable. inc is zero for a heartbeat, which comes from the data directory
 // that was accepted last on server_port.
-func (r *Roster) NoteDurable(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
+func (r *Roster) NoteDurableProgress(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
 	s := r.find(id)
-	if dir := s.directory(cmp.Or(inc, s.heartbeatDirectory)); dir != nil {
+	if dir := s.dataDir(cmp.Or(inc, s.heartbeatDirectory)); dir != nil {
 		dir.progress = max(dir.progress, progress)
 	}
 }
 
-// checkOlderCopy refuses a voter whose data directory has fewer records, or has been started fewer times, than before.
+// rejectStaleDataDir refuses a voter whose data directory has fewer records, or has been started fewer times, than before.
 // The caller's number of starts is compared only with that of a run that has answered at the member's address. Any
 // other run may belong to a copy that was started while the original was still running.
-func (r *Roster) checkOlderCopy(c *caller) error {
-	if r.voter(c.Server) == nil || c.isNewDirectory() {
+func (r *Roster) rejectStaleDataDir(c *incomingPeer) error {
+	if r.voter(c.Server) == nil || c.hasNewDataDir() {
 		return nil // it has no vote
 	}
 	dir := c.directory
@@ -144,14 +144,14 @@ func (r *Roster) checkOlderCopy(c *caller) error {
 	if c.Progress < dir.progress && !slices.Contains(dir.runs, c.Run) {
 		return &OlderCopyError{Server: c.Server, Had: dir.progress, Has: c.Progress}
 	}
-	if c.Run != c.holder && bootOf(c.Run) <= bootOf(c.holder) {
+	if c.Run != c.holder && bootCountOf(c.Run) <= bootCountOf(c.holder) {
 		return &OlderCopyError{Server: c.Server}
 	}
 	return nil
 }
 
-// RefusedAsCopy reports whether a server of the same cluster has refused this server with an OlderCopyError.
-func (r *Roster) RefusedAsCopy(cluster [16]byte, err error) bool {
+// WasRefusedAsStaleCopy reports whether a server of the same cluster has refused this server with an OlderCopyError.
+func (r *Roster) WasRefusedAsStaleCopy(cluster [16]byte, err error) bool {
 	if r.cluster != noCluster && cluster != r.cluster {
 		return false
 	}

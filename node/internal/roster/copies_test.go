@@ -15,29 +15,29 @@ func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
 	inc := cfg.Member(2).Incarnation
 	refused := func(boot uint64, progress zxid.Zxid) bool {
 		t.Helper()
-		_, err := r.Greet(&Hello{Server: 2, Incarnation: inc, Cluster: cfg.Cluster, Run: RunNumber(boot, 0), Progress: progress})
+		_, err := r.CheckHello(&Hello{Server: 2, Incarnation: inc, Cluster: cfg.Cluster, Run: NewRunID(boot, 0), Progress: progress})
 		_, copied := errors.AsType[*OlderCopyError](err)
 		if err != nil && !copied {
 			t.Fatal(err)
 		}
 		return copied
 	}
-	refused(1, Progress(0, 0))
-	r.NoteDurable(2, inc, Reported(&zab.Message{Kind: zab.Acknowledge, Zxid: zxid.New(3, 10)}))
-	r.NoteDurable(2, zab.Incarnation{9}, zxid.New(9, 0)) // another directory
+	refused(1, DurableProgress(0, 0))
+	r.NoteDurableProgress(2, inc, ProgressFromMessage(&zab.Message{Kind: zab.Acknowledge, Zxid: zxid.New(3, 10)}))
+	r.NoteDurableProgress(2, zab.Incarnation{9}, zxid.New(9, 0)) // another directory
 	for _, step := range []struct {
 		what     string
 		boot     uint64
 		progress zxid.Zxid
 		want     bool
 	}{
-		{"the same run again", 1, Progress(0, 0), false},
-		{"a copy from that run", 2, Progress(3, zxid.New(3, 9)), true},
-		{"the copy after many restarts", 50, Progress(3, zxid.New(3, 9)), true},
-		{"the right directory, with a torn write", 3, Progress(3, zxid.New(3, 10)) + 2, false},
-		{"the same after the torn write was cut", 4, Progress(3, zxid.New(3, 10)), false},
-		{"a later leader has removed records", 5, Progress(4, zxid.New(3, 7)), false},
-		{"a copy that has forgotten the promise", 6, Progress(3, zxid.New(3, 10)), true},
+		{"the same run again", 1, DurableProgress(0, 0), false},
+		{"a copy from that run", 2, DurableProgress(3, zxid.New(3, 9)), true},
+		{"the copy after many restarts", 50, DurableProgress(3, zxid.New(3, 9)), true},
+		{"the right directory, with a torn write", 3, DurableProgress(3, zxid.New(3, 10)) + 2, false},
+		{"the same after the torn write was cut", 4, DurableProgress(3, zxid.New(3, 10)), false},
+		{"a later leader has removed records", 5, DurableProgress(4, zxid.New(3, 7)), false},
+		{"a copy that has forgotten the promise", 6, DurableProgress(3, zxid.New(3, 10)), true},
 	} {
 		if got := refused(step.boot, step.progress); got != step.want {
 			t.Errorf("%s: refused is %v", step.what, got)
@@ -48,12 +48,12 @@ func TestCopiesAreKnownByWhatTheyAcknowledged(t *testing.T) {
 // A copy that is started on another machine must not cost the original its vote.
 func TestRunningCopyDoesNotOutdateTheOriginal(t *testing.T) {
 	r, cfg := runningRoster()
-	original := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
+	original := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: NewRunID(1, 0), Progress: 1,
 		Dialled: true, Address: "a2:2"}
 	duplicate := original
-	duplicate.Run, duplicate.Progress, duplicate.Address = RunNumber(2, 0), zxid.New(1, 5), "elsewhere:2"
+	duplicate.Run, duplicate.Progress, duplicate.Address = NewRunID(2, 0), zxid.New(1, 5), "elsewhere:2"
 	for i, hello := range []Hello{original, duplicate, original} {
-		if _, err := r.Greet(&hello); err != nil {
+		if _, err := r.CheckHello(&hello); err != nil {
 			t.Errorf("hello %d: %v", i+1, err)
 		}
 	}
@@ -62,22 +62,22 @@ func TestRunningCopyDoesNotOutdateTheOriginal(t *testing.T) {
 // A voter that is started empty gets no vote without a quorum. An operator may try an older copy of its directory next.
 func TestEmptyStartsDoNotHideAnOlderCopy(t *testing.T) {
 	r, cfg := runningRoster()
-	voter := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 1,
+	voter := Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, Run: NewRunID(1, 0), Progress: 1,
 		Dialled: true, Address: "a2:2"}
-	_, err := r.Greet(&voter)
+	_, err := r.CheckHello(&voter)
 	require.NoError(t, err)
-	r.NoteDurable(2, voter.Incarnation, zxid.New(3, 1000))
+	r.NoteDurableProgress(2, voter.Incarnation, zxid.New(3, 1000))
 	for i := range byte(3 * directoriesMax) {
 		empty := voter
 		empty.Incarnation = zab.Incarnation{100 + i}
 		empty.Cluster = [16]byte{}
-		_, err := r.Greet(&empty)
+		_, err := r.CheckHello(&empty)
 		require.NoError(t, err)
 	}
 	older := voter
-	older.Run = RunNumber(2, 0)
+	older.Run = NewRunID(2, 0)
 	older.Progress = zxid.New(3, 5)
-	_, err = r.Greet(&older)
+	_, err = r.CheckHello(&older)
 	if _, refused := errors.AsType[*OlderCopyError](err); !refused || len(r.find(2).directories) > directoriesMax {
 		t.Errorf("the older copy got %v, and %d directories are remembered", err, len(r.find(2).directories))
 	}
@@ -87,12 +87,12 @@ func TestEmptyStartsDoNotHideAnOlderCopy(t *testing.T) {
 func TestOlderCopyAtTheNewAddress(t *testing.T) {
 	r, cfg := runningRoster()
 	greet(t, r, runOf(cfg, "elsewhere", 2))
-	r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
-	_, err := r.Greet(runOf(cfg, "elsewhere", 3))
+	r.NoteDurableProgress(2, zab.Incarnation{}, zxid.New(1, 100))
+	_, err := r.CheckHello(runOf(cfg, "elsewhere", 3))
 	require.ErrorAs(t, err, new(*OlderCopyError))
 
-	r.Configure(cfg, []*zab.Configuration{cfg, withHost(cfg, "elsewhere")}, noneConnected)
-	_, err = r.Greet(runOf(cfg, "third", 3))
+	r.SetConfigurations(cfg, []*zab.Configuration{cfg, withHost(cfg, "elsewhere")}, noneConnected)
+	_, err = r.CheckHello(runOf(cfg, "third", 3))
 	require.ErrorAs(t, err, new(*OlderCopyError))
 }
 
@@ -101,8 +101,8 @@ func TestOldHostOfAMovedServerIsAnOlderCopy(t *testing.T) {
 	for _, host := range []string{"elsewhere", "0.0.0.0"} {
 		r, cfg := runningRoster()
 		greet(t, r, runOf(cfg, host, 2))
-		r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
-		_, err := r.Greet(whileConnected(runOf(cfg, "a2", 2)))
+		r.NoteDurableProgress(2, zab.Incarnation{}, zxid.New(1, 100))
+		_, err := r.CheckHello(whileConnected(runOf(cfg, "a2", 2)))
 		require.Error(t, err, host)
 		require.True(t, isBanned(cfg, err), host)
 	}
@@ -114,30 +114,30 @@ func TestStartsOfAGuestCountOnlyAtItsLaterAddress(t *testing.T) {
 		_, cfg := runningRoster()
 		earlier := &zab.Configuration{Cluster: cfg.Cluster, Members: cfg.Members[:1]}
 		r := New(Options{Self: 1, Table: earlier.Members})
-		r.Configure(earlier, []*zab.Configuration{earlier}, noneConnected)
+		r.SetConfigurations(earlier, []*zab.Configuration{earlier}, noneConnected)
 		greet(t, r, answerOf(runOf(cfg, host, 2), host+":2"))
-		r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
-		_, err := r.Greet(runOf(cfg, "a2", 1))
+		r.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
+		_, err := r.CheckHello(runOf(cfg, "a2", 1))
 		require.Equal(t, banned, err != nil, host)
 	}
 }
 
 func TestAnotherClusterCannotBan(t *testing.T) {
 	r, cfg := runningRoster()
-	require.True(t, r.RefusedAsCopy(cfg.Cluster, &OlderCopyError{Server: 1}))
-	require.False(t, r.RefusedAsCopy([16]byte{8}, &OlderCopyError{Server: 1}))
+	require.True(t, r.WasRefusedAsStaleCopy(cfg.Cluster, &OlderCopyError{Server: 1}))
+	require.False(t, r.WasRefusedAsStaleCopy([16]byte{8}, &OlderCopyError{Server: 1}))
 }
 
 func TestOnlyADirectoryWithAVoteIsBanned(t *testing.T) {
 	for name, h := range map[string]Hello{
-		"an observer":                       {Server: 3, Incarnation: zab.Incarnation{3}, Run: RunNumber(1, 0), Address: "a3:2"},
-		"a directory that waits for a vote": {Server: 2, Incarnation: zab.Incarnation{22}, Run: RunNumber(1, 0), Address: "a2:2"},
+		"an observer":                       {Server: 3, Incarnation: zab.Incarnation{3}, Run: NewRunID(1, 0), Address: "a3:2"},
+		"a directory that waits for a vote": {Server: 2, Incarnation: zab.Incarnation{22}, Run: NewRunID(1, 0), Address: "a2:2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, cfg := runningRoster()
 			h.Cluster, h.Dialled, h.Progress = cfg.Cluster, true, 1
 			greet(t, r, &h)
-			r.NoteDurable(h.Server, h.Incarnation, zxid.New(1, 100))
+			r.NoteDurableProgress(h.Server, h.Incarnation, zxid.New(1, 100))
 			h.Run++
 			greet(t, r, &h)
 		})
@@ -148,9 +148,9 @@ func TestOnlyADirectoryWithAVoteIsBanned(t *testing.T) {
 func TestEditedFileMakesAMoveFinal(t *testing.T) {
 	for inFile, banned := range map[string]bool{"elsewhere": true, "a2": false, "third": false} {
 		r, cfg := runningRoster()
-		r.NoteFile(2, parsed("server.2="+inFile+":1:2"))
+		r.SetTableFileAddress(2, parsed("server.2="+inFile+":1:2"))
 		greet(t, r, answerOf(runOf(cfg, "elsewhere", 2), "elsewhere:2"))
-		_, err := r.Greet(runOf(cfg, "a2", 2))
+		_, err := r.CheckHello(runOf(cfg, "a2", 2))
 		require.Equal(t, banned, err != nil, inFile)
 	}
 }
@@ -159,10 +159,10 @@ func TestSweepsEraseNothingOfAMember(t *testing.T) {
 	r, cfg := runningRoster()
 	r.SetOptions(Options{Self: 1}) // as for members that have joined by command
 	greet(t, r, runOf(cfg, "a2", 1))
-	r.NoteDurable(2, zab.Incarnation{}, zxid.New(1, 100))
+	r.NoteDurableProgress(2, zab.Incarnation{}, zxid.New(1, 100))
 	for range 3 {
-		r.Sweep(noneConnected)
+		r.ForgetDisconnected(noneConnected)
 	}
-	_, err := r.Greet(runOf(cfg, "a2", 2))
+	_, err := r.CheckHello(runOf(cfg, "a2", 2))
 	require.ErrorAs(t, err, new(*OlderCopyError))
 }

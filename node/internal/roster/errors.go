@@ -16,42 +16,42 @@ func (e *MisconfiguredError) Error() string { return e.Err.Error() }
 // Unwrap returns the problem.
 func (e *MisconfiguredError) Unwrap() error { return e.Err }
 
-// StrangerError refuses a server of an unknown cluster. The server may be accepted later: if the cluster was
+// UnknownClusterError refuses a server of an unknown cluster. The server may be accepted later: if the cluster was
 // bootstrapped after the servers of the node table introduced themselves, this server learns of it when they reconnect.
-type StrangerError struct {
+type UnknownClusterError struct {
 	Server  zxid.ServerID
 	Cluster [16]byte
 }
 
-func (e *StrangerError) Error() string {
+func (e *UnknownClusterError) Error() string {
 	return fmt.Sprintf("server %d of cluster %x connects to this address, but no server in the node table belongs to that cluster: "+
 		"either that cluster still lists this address, or the servers in the node table cannot be reached",
 		e.Server, e.Cluster)
 }
 
-// ClaimedError stops a server whose settings list no other server and whose tree is empty, because a cluster calls it.
-type ClaimedError struct {
+// MemberOfOtherClusterError stops a server whose settings list no other server and whose tree is empty, because a cluster calls it.
+type MemberOfOtherClusterError struct {
 	Server  zxid.ServerID // the caller
 	Cluster [16]byte
 	Self    zxid.ServerID
 }
 
-func (e *ClaimedError) Error() string {
+func (e *MemberOfOtherClusterError) Error() string {
 	return fmt.Sprintf("server %d of cluster %x lists this server as a member, but this server has none of that cluster's data: "+
 		"mount its disk, or start it with --join and --id %d to take a new copy; to begin a new cluster with an empty tree instead, "+
 		"first stop the servers of that cluster, or give this one another data directory and other ports", e.Server, e.Cluster, e.Self)
 }
 
-// RivalError stops a server that has bootstrapped a cluster alone, while another server of its node table belongs to another
+// DuplicateClusterError stops a server that has bootstrapped a cluster alone, while another server of its node table belongs to another
 // cluster. Clients have written to this server, because its data directory would otherwise have been set aside.
-type RivalError struct {
+type DuplicateClusterError struct {
 	Server zxid.ServerID // the other one
 	// These fields describe this server's data, for the message.
 	Znodes int
 	Dir    string
 }
 
-func (e *RivalError) Error() string {
+func (e *DuplicateClusterError) Error() string {
 	return fmt.Sprintf("this server has run alone, and clients have written to it (znodes: %[2]d), but server %[1]d belongs to another cluster. "+
 		"Only %[3]s has those writes, so delete nothing, and see %[4]s",
 		e.Server, e.Znodes, e.Dir, remedy.Procedure)

@@ -10,12 +10,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// checkForeignTable refuses a caller with a member's number if nothing but the data connects the two servers: the
+// rejectUnrelatedTable refuses a caller with a member's number if nothing but the data connects the two servers: the
 // caller's node table names no other member, and this server has not reached the caller at the member's address
 // (rule settings-lead-to-a-cluster). Such a caller is probably a copy, as in a staging cluster. A copy does not
 // normally dial the original cluster, but it does if it has met a copy that has the original settings.
-func (r *Roster) checkForeignTable(c *caller) error {
-	if c.empty() || c.TableText == "" || !c.record.relation.isMember() {
+func (r *Roster) rejectUnrelatedTable(c *incomingPeer) error {
+	if c.hasNoData() || c.TableText == "" || !c.record.relation.isMember() {
 		return nil
 	}
 	answered := c.runsAtAddress || c.Run == c.record.refusedRun
@@ -38,7 +38,7 @@ func (r *Roster) listsAnotherMember(h *Hello) bool {
 		_, _ = fmt.Sscan(line, &id, &given.Host, &given.ElectionPort, &given.QuorumPort, &given.ClientPort)
 		s := r.find(id)
 		isThis := id == r.opt.Self && s.announced.isSameServer(&given)
-		known := append(s.expected(), s.edited.dialable)
+		known := append(s.expectedAddresses(), s.edited.dialable)
 		isMember := s.relation.isMember() && slices.Contains(known, given.ElectionAddress())
 		if id != h.Server && (isThis || isMember) {
 			return true
@@ -48,10 +48,10 @@ func (r *Roster) listsAnotherMember(h *Hello) bool {
 }
 
 // NoteRefusedRun notes which run has answered at a member's address, although the dial ended in a refusal.
-// checkForeignTable then accepts that run. Without this, two members with outdated node tables would each wait for the
+// rejectUnrelatedTable then accepts that run. Without this, two members with outdated node tables would each wait for the
 // other to accept it first.
 func (r *Roster) NoteRefusedRun(id zxid.ServerID, run uint64, address string) {
-	if s := r.servers[id]; s != nil && s.belongsAt(address) {
+	if s := r.servers[id]; s != nil && s.isConfiguredAt(address) {
 		s.refusedRun = run
 	}
 }

@@ -35,15 +35,15 @@ func TestCallerMustListAnotherMember(t *testing.T) {
 		"no table":                      {"", true},
 	} {
 		r, cfg := runningRoster()
-		r.Announce(1, parsed("server.1=a1:1:2;3"))
-		_, err := r.Greet(callWithTable(cfg, test.table))
+		r.SetAnnouncedAddress(1, parsed("server.1=a1:1:2;3"))
+		_, err := r.CheckHello(callWithTable(cfg, test.table))
 		require.Equal(t, test.accepted, err == nil, "%s: %v", name, err)
 	}
 }
 
 func TestOwnSettingsLeadToACallerWithAForeignTable(t *testing.T) {
 	for name, lead := range map[string]func(*Roster, *Hello){
-		"the edited file has its table": func(r *Roster, _ *Hello) { r.NoteFile(3, parsed("server.3=c3:1:2")) },
+		"the edited file has its table": func(r *Roster, _ *Hello) { r.SetTableFileAddress(3, parsed("server.3=c3:1:2")) },
 		"the members follow its table":  func(r *Roster, h *Hello) { r.inForce[0].Table = h.TableHash },
 		"it answers at its address":     func(r *Roster, h *Hello) { greet(t, r, answerOf(h, "a2:2")) },
 		"it refuses this server there":  func(r *Roster, h *Hello) { r.NoteRefusedRun(2, h.Run, "a2:2") },
@@ -51,10 +51,10 @@ func TestOwnSettingsLeadToACallerWithAForeignTable(t *testing.T) {
 		r, cfg := runningRoster()
 		call := callWithTable(cfg, foreignTable)
 		r.NoteRefusedRun(2, call.Run, "c2:2")
-		_, err := r.Greet(call)
+		_, err := r.CheckHello(call)
 		require.ErrorContains(t, err, "zabkeeper node replace", name)
 		lead(r, call)
-		_, err = r.Greet(call)
+		_, err = r.CheckHello(call)
 		require.NoError(t, err, name)
 	}
 }
@@ -64,10 +64,10 @@ func TestCopyWithAForeignTableCausesNoBan(t *testing.T) {
 		r, cfg := runningRoster()
 		original := runOf(cfg, "a2", 1)
 		greet(t, r, answerOf(original, "a2:2"))
-		r.NoteDurable(2, original.Incarnation, original.Progress)
+		r.NoteDurableProgress(2, original.Incarnation, original.Progress)
 		call := callWithTable(cfg, foreignTable)
 		call.Progress = progress
-		_, err := r.Greet(call)
+		_, err := r.CheckHello(call)
 		require.Error(t, err)
 		require.False(t, isBanned(cfg, err))
 		greet(t, r, runOf(cfg, "a2", 2))

@@ -16,7 +16,7 @@ import (
 type Hello struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
-	Run         uint64 // see RunNumber
+	Run         uint64 // see NewRunID
 	// Progress is the result of the function Progress.
 	Progress zxid.Zxid
 	// VotesAsOf is the newest committed configuration in which the sender knows that it has a vote, or 0.
@@ -48,8 +48,8 @@ type Hello struct {
 // noCluster is the cluster of a server without history.
 var noCluster [16]byte
 
-// empty reports whether the server has no data of any cluster.
-func (h *Hello) empty() bool { return h.Cluster == noCluster }
+// hasNoData reports whether the server has no data of any cluster.
+func (h *Hello) hasNoData() bool { return h.Cluster == noCluster }
 
 // Verdict says how to treat a server.
 type Verdict struct {
@@ -62,41 +62,41 @@ type Verdict struct {
 	ReachedAt string
 }
 
-// Greet decides whether to accept a server. An error is the reason to refuse it. This is the only place that checks for
+// CheckHello decides whether to accept a server. An error is the reason to refuse it. This is the only place that checks for
 // other clusters, duplicate server numbers, guests and different node tables.
-func (r *Roster) Greet(h *Hello) (Verdict, error) {
-	c := r.locate(h)
+func (r *Roster) CheckHello(h *Hello) (Verdict, error) {
+	c := r.identifyPeer(h)
 	if err := r.checkIdentity(c); err != nil {
 		r.noteRefusal(c, err) // remember the refusal, but nothing that such a caller claims
 		return Verdict{}, err
 	}
 	verdict, pass, err := r.decide(c)
-	r.noteWhereabouts(c)
+	r.notePeerAddresses(c)
 	if err != nil {
 		r.noteRefusal(c, err)
 		return verdict, err
 	}
 	if pass != nil {
-		if verdict.NewGuest, err = r.Admit(c.Server, *pass); err != nil {
+		if verdict.NewGuest, err = r.AdmitGuest(c.Server, *pass); err != nil {
 			return verdict, err
 		}
 	}
-	r.record(c.Server).noteAccepted(c, pass)
+	r.findOrAdd(c.Server).noteAccepted(c, pass)
 	return verdict, nil
 }
 
 // checkIdentity refuses servers of other clusters, copies, and callers that ask for messages without a right to them.
-func (r *Roster) checkIdentity(c *caller) error {
+func (r *Roster) checkIdentity(c *incomingPeer) error {
 	if c.Server == r.opt.Self {
 		return fmt.Errorf("another server was started with this server's number, %d; give each server its own", c.Server)
 	}
-	return cmp.Or(r.checkReceiver(c), r.checkCluster(c.Hello), r.checkForeignTable(c), r.checkOlderCopy(c), c.checkSecondRun())
+	return cmp.Or(r.checkReturnConnection(c), r.checkCluster(c.Hello), r.rejectUnrelatedTable(c), r.rejectStaleDataDir(c), c.rejectDuplicateProcess())
 }
 
 // decide returns the verdict for a server that has passed checkIdentity. If the server is not a member, it also returns
-// its Pass as a guest. It changes nothing.
-func (r *Roster) decide(c *caller) (verdict Verdict, pass *Pass, err error) {
-	verdict.MayReplaceLost = r.mayReplaceLost(c.Hello, &c.claimed)
+// its GuestPass as a guest. It changes nothing.
+func (r *Roster) decide(c *incomingPeer) (verdict Verdict, pass *GuestPass, err error) {
+	verdict.MayReplaceLost = r.mayReplaceLostVoter(c.Hello, &c.claimed)
 	verdict.Moved = c.moved
 	if err := r.checkAddress(c); err != nil {
 		return verdict, nil, err
@@ -105,7 +105,7 @@ func (r *Roster) decide(c *caller) (verdict Verdict, pass *Pass, err error) {
 		return Verdict{}, nil, err
 	}
 	if c.Present != (zab.Incarnation{}) {
-		if c.Present != c.Incarnation && !c.displaces() {
+		if c.Present != c.Incarnation && !c.mayReplaceConnection() {
 			return verdict, nil, fmt.Errorf("another server with number %d and a different data directory is already connected; "+
 				"stop one of them", c.Server)
 		}
@@ -115,40 +115,40 @@ func (r *Roster) decide(c *caller) (verdict Verdict, pass *Pass, err error) {
 		return verdict, nil, err
 	}
 	if !c.record.relation.isMember() {
-		pass, err = r.passFor(c)
+		pass, err = r.guestPassFor(c)
 	}
-	if err == nil && c.asksForHost() {
-		verdict.ReachedAt = c.addresses.reachedAt(c.Incarnation)
+	if err == nil && c.hasWildcardHost() {
+		verdict.ReachedAt = c.addresses.movedHost(c.Incarnation)
 	}
 	return verdict, pass, err
 }
 
-// noteWhereabouts stores what a hello reveals about its sender's cluster, addresses and node table, even if the sender
+// notePeerAddresses stores what a hello reveals about its sender's cluster, addresses and node table, even if the sender
 // is refused for now.
-func (r *Roster) noteWhereabouts(c *caller) {
-	if r.cluster == noCluster && !c.empty() {
+func (r *Roster) notePeerAddresses(c *incomingPeer) {
+	if r.cluster == noCluster && !c.hasNoData() {
 		r.expectedCluster = c.Cluster
 	}
 	if c.Address != "" || c.moved {
-		r.recordUnlessFull(c.Server).addresses = c.addresses
+		r.findOrAddUnlessFull(c.Server).addresses = c.addresses
 	}
-	if c.record.relation.isMember() && !c.isNewDirectory() {
+	if c.record.relation.isMember() && !c.hasNewDataDir() {
 		c.record.tableHash = c.TableHash
 	}
 }
 
 // noteRefusal stores the refusals that matter later.
-func (r *Roster) noteRefusal(c *caller, err error) {
-	if _, ok := errors.AsType[*SecondRunError](err); ok {
-		c.directory.noteSecondRun(c.Run)
+func (r *Roster) noteRefusal(c *incomingPeer, err error) {
+	if _, ok := errors.AsType[*DuplicateProcessError](err); ok {
+		c.directory.noteDuplicateProcess(c.Run)
 	}
-	if _, ok := errors.AsType[*StrangerError](err); ok && !c.record.belongsAt(c.claimed.dialable) {
+	if _, ok := errors.AsType[*UnknownClusterError](err); ok && !c.record.isConfiguredAt(c.claimed.dialable) {
 		r.unlisted = unlistedCaller{address: c.claimed.dialable}
 	}
 	if replaced, ok := errors.AsType[*ReplacedError](err); ok {
 		c.record.replaced = replacedMachine{directory: c.Incarnation, refusal: replaced}
 	}
-	if _, ok := errors.AsType[*UninvitedError](err); ok && c.holdsPass() {
+	if _, ok := errors.AsType[*UninvitedError](err); ok && c.hasGuestPass() {
 		c.record.pass.Incarnation = zab.Incarnation{} // a removed server must not get it back by a restart
 	}
 }
@@ -160,40 +160,40 @@ func (r *Roster) noteRefusal(c *caller, err error) {
 // its own node table decides which is true.
 func (r *Roster) checkCluster(h *Hello) error {
 	switch {
-	case h.empty() && r.cluster == noCluster && r.opt.NoBootstrap: // a new cluster needs every voter (rule found-together)
+	case h.hasNoData() && r.cluster == noCluster && r.opt.NoBootstrap: // a new cluster needs every voter (rule found-together)
 		return fmt.Errorf("server %d has no data, and server %d has lost that of an earlier cluster, so they start no new one; "+
 			"see the first warning in the log of server %[2]d", h.Server, r.opt.Self)
-	case h.empty(), h.Cluster == r.cluster:
+	case h.hasNoData(), h.Cluster == r.cluster:
 		return nil
 	case r.cluster != noCluster:
 		return fmt.Errorf("server %d belongs to cluster %x, but this server to cluster %x", h.Server, h.Cluster, r.cluster)
 	case h.Cluster == r.expectedCluster, h.Dialled, r.opt.Joins, len(r.inForce) > 0:
 		return nil
-	case h.Server >= HelperNumbers:
+	case h.Server >= FirstTransientID:
 		return fmt.Errorf("a command such as 'backup create' still follows cluster %x, which had this address", h.Cluster)
 	case len(r.opt.Table) == 1:
-		return &MisconfiguredError{&ClaimedError{Server: h.Server, Cluster: h.Cluster, Self: r.opt.Self}}
+		return &MisconfiguredError{&MemberOfOtherClusterError{Server: h.Server, Cluster: h.Cluster, Self: r.opt.Self}}
 	}
-	return &StrangerError{h.Server, h.Cluster}
+	return &UnknownClusterError{h.Server, h.Cluster}
 }
 
 // checkAddress refuses a server without data that claims a member's number, until it has answered at that member's
 // address. A server with data needs no such check: it was admitted before, perhaps by a configuration that this server
 // has missed.
-func (r *Roster) checkAddress(c *caller) error {
-	if !c.isNewDirectory() {
+func (r *Roster) checkAddress(c *incomingPeer) error {
+	if !c.hasNewDataDir() {
 		return c.checkHostIsKnown()
 	}
 	// Servers that bootstrap a cluster accept each other's election connections at once. By the time that one of them
 	// follows, they have dialled each other, and the address can be checked.
 	bootstrapping := len(r.inForce) == 0 && !c.Follows
-	if c.empty() && !bootstrapping && !c.addresses.verified(c.Incarnation) {
+	if c.hasNoData() && !bootstrapping && !c.addresses.hasAnsweredAtExpectedAddress(c.Incarnation) {
 		return c.wrongAddress()
 	}
 	// Two addresses can lead to one server, and the transport stays with the first that works. If that is not the
 	// voter's own address, refuse the connection once, so that the transport also tries the other one.
 	voter := r.voter(c.Server)
-	if c.firstReply && voter != nil && !c.addresses.atAddress(voter, c.Incarnation) {
+	if c.firstReply && voter != nil && !c.addresses.hasAnsweredAtMemberAddress(voter, c.Incarnation) {
 		return fmt.Errorf("server %d answers at %s with a new data directory; looking for it at %s too",
 			c.Server, c.Address, c.addresses.lineOf(voter).dialable)
 	}
@@ -203,9 +203,9 @@ func (r *Roster) checkAddress(c *caller) error {
 // checkHostIsKnown refuses, for now, a member that needs to learn its own host while it could be at either its old or
 // its edited address. The member asks only once in a run, so the reply must be right, and the edited node table does
 // not say whether it has moved yet.
-func (c *caller) checkHostIsKnown() error {
+func (c *incomingPeer) checkHostIsKnown() error {
 	edited := c.addresses.edited.dialable
-	if !c.asksForHost() || !c.record.relation.isMember() || edited == "" || c.runsAtAddress {
+	if !c.hasWildcardHost() || !c.record.relation.isMember() || edited == "" || c.runsAtAddress {
 		return nil
 	}
 	return fmt.Errorf("server %d has not answered yet, neither at its former address nor at %s, where the edited node table has it",
@@ -213,7 +213,7 @@ func (c *caller) checkHostIsKnown() error {
 }
 
 // wrongAddress is the reason to refuse a server that has not answered where it belongs.
-func (c *caller) wrongAddress() error {
+func (c *incomingPeer) wrongAddress() error {
 	if why := c.record.problem.unknownHost; why != "" {
 		return fmt.Errorf("server %d has to wait, because its name does not resolve: %s", c.Server, why)
 	}
@@ -224,7 +224,7 @@ func (c *caller) wrongAddress() error {
 	if c.claimed.valid {
 		where = " at " + c.claimed.server.ElectionAddress()
 	}
-	expected := c.addresses.expected()[0]
+	expected := c.addresses.expectedAddresses()[0]
 	advice := fmt.Sprintf("if it belongs to another cluster, correct its node table; if server %d has moved, "+
 		"run 'zabkeeper node replace'; otherwise check that they can connect to that address", c.Server)
 	if c.mayHaveName(expected) {
@@ -237,24 +237,24 @@ func (c *caller) wrongAddress() error {
 
 // mayHaveName reports whether address has a host name, and the caller claims no other address. A new Kubernetes pod
 // keeps its name, but DNS returns its former IP address for a while.
-func (c *caller) mayHaveName(address string) bool {
+func (c *incomingPeer) mayHaveName(address string) bool {
 	_, notNumeric := netip.ParseAddrPort(address)
 	return notNumeric != nil && c.claimed.valid && (c.claimed.dialable == address || c.claimed.dialable == "")
 }
 
-// displaces reports whether a server may replace the connection of another data directory with the same number.
-func (c *caller) displaces() bool {
-	present := c.record.directory(c.Present)
-	if c.record.relation == Guest && present != nil && present.unproven && !c.empty() {
+// mayReplaceConnection reports whether a server may replace the connection of another data directory with the same number.
+func (c *incomingPeer) mayReplaceConnection() bool {
+	present := c.record.dataDir(c.Present)
+	if c.record.relation == Guest && present != nil && present.unproven && !c.hasNoData() {
 		return true
 	}
-	switch c.addresses.preferredDirectory() {
+	switch c.addresses.preferredIncarnation() {
 	case c.Incarnation:
 		return true
 	case c.Present:
 		return false
 	}
-	return c.addresses.verified(c.Incarnation) && !c.addresses.verified(c.Present)
+	return c.addresses.hasAnsweredAtExpectedAddress(c.Incarnation) && !c.addresses.hasAnsweredAtExpectedAddress(c.Present)
 }
 
 // compareTables returns an error that stops this server if it cannot continue with its node table. To bootstrap a
@@ -271,23 +271,23 @@ func (r *Roster) compareTables(h *Hello) error {
 	if misconfigured, ok := errors.AsType[*MisconfiguredError](differences); ok {
 		return misconfigured
 	}
-	bootstrapping := r.cluster == noCluster && h.empty()
+	bootstrapping := r.cluster == noCluster && h.hasNoData()
 	if differences != nil && bootstrapping {
 		return &MisconfiguredError{differences}
 	}
 	return nil
 }
 
-// passFor returns the Pass that admits a server as a guest, which is a server that is not a member. The cluster must
+// guestPassFor returns the GuestPass that admits a server as a guest, which is a server that is not a member. The cluster must
 // exist, and the server must say how to reach it.
-func (r *Roster) passFor(c *caller) (*Pass, error) {
-	if r.cluster == noCluster && r.expectedCluster == noCluster && c.empty() {
+func (r *Roster) guestPassFor(c *incomingPeer) (*GuestPass, error) {
+	if r.cluster == noCluster && r.expectedCluster == noCluster && c.hasNoData() {
 		return nil, fmt.Errorf("server %d is not in the node table, and this cluster does not exist yet", c.Server)
 	}
 	if !c.claimed.valid || c.Server == 0 || c.claimed.server.Number != uint32(c.Server) {
 		return nil, fmt.Errorf("server %d is not a member; start it with --join to add it", c.Server)
 	}
-	pass := &Pass{At: c.claimed.server, CallsOnly: c.CallsOnly && c.isCommand()}
+	pass := &GuestPass{At: c.claimed.server, CallsOnly: c.CallsOnly && c.isTransient()}
 	listed := c.addresses.listed
 	// The guest does not know its own address, and learns it from this server.
 	if listed != nil && c.claimed.dialable == "" {
@@ -300,7 +300,7 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 	case r.mayFollow(c):
 		pass.Incarnation = c.Incarnation
 	case !c.Follows: // the pass is only for elections
-	case listed != nil && len(c.Proof) == 0 && !c.Removed && r.isOverruled(&c.addresses):
+	case listed != nil && len(c.Proof) == 0 && !c.Removed && r.isTableRowOutdated(&c.addresses):
 		return nil, refusal.New(uint32(c.Server), refusal.NotInTable,
 			refusal.NotInTable.Words(uint32(c.Server))+", except for a row from before its removal; stop it, or add it with 'zabkeeper node add'")
 	case listed != nil && len(c.Proof) == 0 && !c.Removed:
@@ -313,23 +313,23 @@ func (r *Roster) passFor(c *caller) (*Pass, error) {
 
 // mayFollow reports whether a server that is not a member may get a copy of the data. For the election it needs no
 // permission, because it may be a member of a configuration that this server has missed.
-func (r *Roster) mayFollow(c *caller) bool {
+func (r *Roster) mayFollow(c *incomingPeer) bool {
 	// A command opens a connection to every server to receive its election messages. Such a connection must not give it
-	// a Pass for the data. If it did, every server would keep a Pass, and a later leader would honor it after the
+	// a GuestPass for the data. If it did, every server would keep a GuestPass, and a later leader would honor it after the
 	// permission was revoked.
-	if c.Permission == LetIn && !c.Receives || c.addresses.answersAsNamed(c.Incarnation) {
+	if c.Permission == LetIn && !c.Receives || c.addresses.hasAnsweredAtFutureAddress(c.Incarnation) {
 		return true
 	}
-	listed := c.addresses.listed != nil && c.addresses.verified(c.Incarnation)
+	listed := c.addresses.listed != nil && c.addresses.hasAnsweredAtExpectedAddress(c.Incarnation)
 	if c.Removed { // only an edit of the node table asks for it again (rule removed-server-gets-nothing)
 		return listed && !c.addresses.listedWasInForce
 	}
-	return r.opt.Open || c.holdsPass() || listed && !r.isOverruled(&c.addresses)
+	return r.opt.Open || c.hasGuestPass() || listed && !r.isTableRowOutdated(&c.addresses)
 }
 
-// isOverruled reports whether the node table's row of a server that is not a member dates from before its removal. Such a row
+// isTableRowOutdated reports whether the node table's row of a server that is not a member dates from before its removal. Such a row
 // does not ask to add the server (rule removed-server-gets-nothing).
-func (r *Roster) isOverruled(a *addresses) bool {
+func (r *Roster) isTableRowOutdated(a *addresses) bool {
 	switch {
 	case len(r.inForce) == 0:
 		return false
@@ -342,18 +342,18 @@ func (r *Roster) isOverruled(a *addresses) bool {
 	return r.opt.TableHash != 0 && r.inForce[0].Table == r.opt.TableHash
 }
 
-// holdsPass reports whether this server has already allowed the caller's data directory to follow.
-func (c *caller) holdsPass() bool {
+// hasGuestPass reports whether this server has already allowed the caller's data directory to follow.
+func (c *incomingPeer) hasGuestPass() bool {
 	return c.Incarnation != (zab.Incarnation{}) && c.Incarnation == c.record.pass.Incarnation
 }
 
-// YieldsTo reports whether this server must stop, because a server of its node table that it has dialled belongs to
+// MustStopForOtherCluster reports whether this server must stop, because a server of its node table that it has dialled belongs to
 // another cluster. This server yields if it is the only member of its own cluster, and the other server either has a
 // lower number or shares its cluster with a third server.
 //
-// Call YieldsTo only for a server that has just started; a server that has run for a while keeps running in any case. A
+// Call MustStopForOtherCluster only for a server that has just started; a server that has run for a while keeps running in any case. A
 // server that was restored from a backup never yields, because the others then belong to the old cluster.
-func (r *Roster) YieldsTo(id zxid.ServerID, cluster [16]byte) bool {
+func (r *Roster) MustStopForOtherCluster(id zxid.ServerID, cluster [16]byte) bool {
 	alone := len(r.inForce) == 1 && len(r.inForce[0].Members) == 1
 	if !alone || r.inForce[0].AwaitsVoters() || r.find(id).listed == nil {
 		return false
@@ -361,7 +361,7 @@ func (r *Roster) YieldsTo(id zxid.ServerID, cluster [16]byte) bool {
 	if cluster == noCluster || cluster == r.cluster {
 		return false
 	}
-	r.record(id).otherCluster = cluster
+	r.findOrAdd(id).otherCluster = cluster
 	for otherID, other := range r.servers {
 		if otherID != id && other.otherCluster == cluster {
 			return true
@@ -370,11 +370,12 @@ func (r *Roster) YieldsTo(id zxid.ServerID, cluster [16]byte) bool {
 	return id < r.opt.Self
 }
 
-// Claim returns the error with which this server should stop because of a hello, unless clients have written to it. That is the case
-// if a server of another cluster calls, and this server is still the only member of a cluster that it has founded. Otherwise it
-// returns nil. A restored server has founded nothing, and a command such as a backup may just have outlived its cluster.
-func (r *Roster) Claim(h *Hello) error {
-	if h.Dialled || h.Server >= HelperNumbers || h.empty() || r.cluster == noCluster || h.Cluster == r.cluster || len(r.inForce) != 1 {
+// CheckMemberOfOtherCluster returns the error with which this server should stop because of a hello, unless clients have written
+// to it. That is the case if a server of another cluster calls, and this server is still the only member of a cluster that it has
+// founded. Otherwise it returns nil. A restored server has founded nothing, and a command such as a backup may just have outlived
+// its cluster.
+func (r *Roster) CheckMemberOfOtherCluster(h *Hello) error {
+	if h.Dialled || h.Server >= FirstTransientID || h.hasNoData() || r.cluster == noCluster || h.Cluster == r.cluster || len(r.inForce) != 1 {
 		return nil
 	}
 	cfg := r.inForce[0]
@@ -383,5 +384,5 @@ func (r *Roster) Claim(h *Hello) error {
 	if !alone || !founded {
 		return nil
 	}
-	return &MisconfiguredError{&ClaimedError{Server: h.Server, Cluster: h.Cluster, Self: r.opt.Self}}
+	return &MisconfiguredError{&MemberOfOtherClusterError{Server: h.Server, Cluster: h.Cluster, Self: r.opt.Self}}
 }

@@ -25,7 +25,7 @@ func rosters() (blank, member, standalone *Roster) {
 	member = New(Options{Self: 1, Table: table, TableHash: 5, TableDiffers: differs})
 	cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: []zab.Member{{ID: 1, Voter: true, Incarnation: zab.Incarnation{1}},
 		{ID: 2, Voter: true, Incarnation: zab.Incarnation{2}}, {ID: 3}}}
-	member.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+	member.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
 	standalone = New(Options{Self: 1, Table: table[:1]})
 	return blank, member, standalone
 }
@@ -66,12 +66,12 @@ func TestGreet(t *testing.T) {
 		{"the others' cluster", blank, Hello{Server: 2, Cluster: ours, Dialled: true}, "", Verdict{}},
 		{"the rest of it", blank, Hello{Server: 3, Cluster: ours}, "", Verdict{}},
 		{"a later member of it", blank, Hello{Server: 4, At: parsed(row), Cluster: ours}, "", Verdict{NewGuest: true}},
-		{"the backup of a lost cluster", standalone, Hello{Server: HelperNumbers, Cluster: ours}, "still follows", Verdict{}},
+		{"the backup of a lost cluster", standalone, Hello{Server: FirstTransientID, Cluster: ours}, "still follows", Verdict{}},
 		{"a founder, after the data was lost", restored, Hello{Server: 2, Dialled: true}, "start no new one", Verdict{}},
 		{"its cluster, after the data was lost", restored, Hello{Server: 3, Cluster: ours, Dialled: true}, "", Verdict{}},
 		{"a cluster to join", joining, Hello{Server: 3, Cluster: ours}, "", Verdict{}},
 	} {
-		v, err := test.r.Greet(&test.hello)
+		v, err := test.r.CheckHello(&test.hello)
 		if v != test.v || (err == nil) != (test.want == "") || err != nil && !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: %+v, %v; want %+v, %q", test.name, v, err, test.v, test.want)
 		}
@@ -79,7 +79,7 @@ func TestGreet(t *testing.T) {
 			t.Errorf("%s stops this server: %v", test.name, err)
 		}
 	}
-	if _, err := standalone.Greet(&Hello{Server: 2, Cluster: ours}); !errors.As(err, new(*MisconfiguredError)) {
+	if _, err := standalone.CheckHello(&Hello{Server: 2, Cluster: ours}); !errors.As(err, new(*MisconfiguredError)) {
 		t.Errorf("a lone server that others know: %v", err)
 	}
 }
@@ -89,22 +89,22 @@ func TestGreet(t *testing.T) {
 func TestGreetComparesTables(t *testing.T) {
 	blank, member, _ := rosters()
 	hello := Hello{Server: 2, TableHash: 6, TableText: "nonsense"}
-	if _, err := blank.Greet(&hello); err != nil {
+	if _, err := blank.CheckHello(&hello); err != nil {
 		t.Errorf("an accepted server with another table: %v", err)
 	}
 	hello.Dialled = true
-	if _, err := blank.Greet(&hello); !errors.As(err, new(*MisconfiguredError)) {
+	if _, err := blank.CheckHello(&hello); !errors.As(err, new(*MisconfiguredError)) {
 		t.Errorf("a server of the table with another one: %v", err)
 	}
-	if _, err := member.Greet(&hello); err != nil {
+	if _, err := member.CheckHello(&hello); err != nil {
 		t.Errorf("after the founding: %v", err)
 	}
 	member.opt.TableDiffers = func(zxid.ServerID, string) error { return &MisconfiguredError{errors.New("known as a")} }
-	if _, err := member.Greet(&hello); !errors.As(err, new(*MisconfiguredError)) {
+	if _, err := member.CheckHello(&hello); !errors.As(err, new(*MisconfiguredError)) {
 		t.Errorf("a server without its own address: %v", err)
 	}
 	hello.Server, hello.At = 4, parsed("server.4=d:1:2")
-	if _, err := member.Greet(&hello); err != nil {
+	if _, err := member.CheckHello(&hello); err != nil {
 		t.Errorf("a server that is not in the table stops this one: %v", err)
 	}
 }
@@ -115,20 +115,20 @@ func TestOneOfTwoSeparateFoundersStops(t *testing.T) {
 	lone := func(self zxid.ServerID) *Roster {
 		cfg := &zab.Configuration{Cluster: [16]byte{byte(self)}, Members: []zab.Member{{ID: self, Voter: true}}}
 		r := New(Options{Self: self, Table: table})
-		r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+		r.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
 		return r
 	}
 	one, two := lone(1), lone(2)
-	if !two.YieldsTo(1, [16]byte{1}) {
+	if !two.MustStopForOtherCluster(1, [16]byte{1}) {
 		t.Error("the server with the higher number goes on")
 	}
-	if one.YieldsTo(4, [16]byte{4}) {
+	if one.MustStopForOtherCluster(4, [16]byte{4}) {
 		t.Error("an outsider stops a server")
 	}
-	if one.YieldsTo(2, [16]byte{2}) {
+	if one.MustStopForOtherCluster(2, [16]byte{2}) {
 		t.Error("the server with the lower number stops")
 	}
-	if !one.YieldsTo(3, [16]byte{2}) {
+	if !one.MustStopForOtherCluster(3, [16]byte{2}) {
 		t.Error("a lone server goes on beside a cluster of the others")
 	}
 }
@@ -137,7 +137,7 @@ func TestOneOfTwoSeparateFoundersStops(t *testing.T) {
 func TestGreetRefusesOldCopies(t *testing.T) {
 	_, member, _ := rosters()
 	inc := zab.Incarnation{9}
-	member.Configure(nil, []*zab.Configuration{{Members: []zab.Member{{ID: 2, Voter: true, Incarnation: inc}}}}, noneConnected)
+	member.SetConfigurations(nil, []*zab.Configuration{{Members: []zab.Member{{ID: 2, Voter: true, Incarnation: inc}}}}, noneConnected)
 	for _, test := range []struct {
 		boot, random uint64
 		dialled, ok  bool
@@ -147,7 +147,7 @@ func TestGreetRefusesOldCopies(t *testing.T) {
 		{9, 0, false, true}, {8, 0, true, true}, // runs of unverified servers do not count
 		{8, 1, false, false},
 	} {
-		_, err := member.Greet(&Hello{Server: 2, Incarnation: inc, Run: RunNumber(test.boot, test.random), Progress: 1, Dialled: test.dialled})
+		_, err := member.CheckHello(&Hello{Server: 2, Incarnation: inc, Run: NewRunID(test.boot, test.random), Progress: 1, Dialled: test.dialled})
 		if (err == nil) != test.ok {
 			t.Errorf("run %d/%d: %v", test.boot, test.random, err)
 		}
@@ -157,7 +157,7 @@ func TestGreetRefusesOldCopies(t *testing.T) {
 func TestGuestsAreLimited(t *testing.T) {
 	_, member, _ := rosters()
 	greet := func(id zxid.ServerID) error {
-		_, err := member.Greet(&Hello{Server: id, At: parsed(fmt.Sprintf("server.%d=d:1:2", id))})
+		_, err := member.CheckHello(&Hello{Server: id, At: parsed(fmt.Sprintf("server.%d=d:1:2", id))})
 		return err
 	}
 	for id := range zxid.ServerID(guestsMax) {
@@ -176,7 +176,7 @@ func TestOnlyInvitedServersFollow(t *testing.T) {
 	_, member, _ := rosters()
 	greet := func(hello Hello) error {
 		hello.Follows = true
-		_, err := member.Greet(&hello)
+		_, err := member.CheckHello(&hello)
 		return err
 	}
 	outsider := Hello{Server: 4, At: parsed("server.4=d:1:2"), Incarnation: zab.Incarnation{4}}
@@ -186,7 +186,7 @@ func TestOnlyInvitedServersFollow(t *testing.T) {
 	}
 	// Its election messages are accepted, because it may be a member that this server does not know. That
 	// gives no access to the data.
-	_, err := member.Greet(&outsider)
+	_, err := member.CheckHello(&outsider)
 	assert.NoError(t, err)
 	if greet(outsider) == nil {
 		t.Error("an outsider may follow after sending election messages")
@@ -217,12 +217,12 @@ func TestOnlyInvitedServersFollow(t *testing.T) {
 func TestRefusalNamesTheFailedHandshake(t *testing.T) {
 	_, member, _ := rosters()
 	toServer2 := Endpoint{Dialled: true, Server: 2}
-	member.Failed(toServer2, Failure{Text: "the certificate is for another host", Handshake: true})
+	member.NoteConnectFailure(toServer2, Failure{Text: "the certificate is for another host", Handshake: true})
 	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, At: parsed("server.2=d:1:2")}
-	if err := member.locate(empty).wrongAddress(); !strings.Contains(err.Error(), "the certificate is for another host") {
+	if err := member.identifyPeer(empty).wrongAddress(); !strings.Contains(err.Error(), "the certificate is for another host") {
 		t.Errorf("got %v", err)
 	}
-	member.Connected(toServer2)
+	member.NoteConnected(toServer2)
 	if why := member.find(2).problem.handshake; why != "" {
 		t.Errorf("after a good connection: %s", why)
 	}
@@ -244,8 +244,8 @@ func TestOnlyAnotherClusterStopsALoneServer(t *testing.T) {
 		"the other is of this cluster":    {[]*zab.Configuration{lone}, 1, lone.Cluster},
 	} {
 		r := New(Options{Self: 3, Table: table})
-		r.Configure(test.inForce[0], test.inForce, noneConnected)
-		assert.False(t, r.YieldsTo(test.server, test.cluster), name)
+		r.SetConfigurations(test.inForce[0], test.inForce, noneConnected)
+		assert.False(t, r.MustStopForOtherCluster(test.server, test.cluster), name)
 	}
 }
 
@@ -262,8 +262,8 @@ func TestOnlyAnotherMembersTableVouchesForAnAddress(t *testing.T) {
 		"a member without table": {3, 0, false},
 	} {
 		r, _ := runningRoster()
-		r.record(test.voucher).tableHash = test.table
-		verdict, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{22}, TableHash: test.table, At: parsed("server.2=elsewhere:1:2")})
+		r.findOrAdd(test.voucher).tableHash = test.table
+		verdict, err := r.CheckHello(&Hello{Server: 2, Incarnation: zab.Incarnation{22}, TableHash: test.table, At: parsed("server.2=elsewhere:1:2")})
 		require.Error(t, err, name)
 		assert.Equal(t, test.moved, verdict.Moved, name)
 	}
@@ -272,14 +272,14 @@ func TestOnlyAnotherMembersTableVouchesForAnAddress(t *testing.T) {
 // An empty server that was added to a running cluster may have another table than the founders.
 func TestEmptyServerIsNotStoppedByTheTableOfACluster(t *testing.T) {
 	blank, _, _ := rosters()
-	_, err := blank.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: [16]byte{7}, TableHash: 6, Dialled: true})
+	_, err := blank.CheckHello(&Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: [16]byte{7}, TableHash: 6, Dialled: true})
 	require.NoError(t, err)
 }
 
 // Neither of the two has the vote, or has answered at the member's address.
 func TestUnverifiedDirectoryDisplacesNoOther(t *testing.T) {
 	r, cfg := runningRoster()
-	_, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{22}, Cluster: cfg.Cluster, Present: zab.Incarnation{23}})
+	_, err := r.CheckHello(&Hello{Server: 2, Incarnation: zab.Incarnation{22}, Cluster: cfg.Cluster, Present: zab.Incarnation{23}})
 	require.ErrorContains(t, err, "already connected")
 }
 
@@ -287,17 +287,17 @@ func TestGuestWithPermissionIsNotDisplaced(t *testing.T) {
 	r, cfg := runningRoster()
 	invited := Hello{Server: 9, Incarnation: zab.Incarnation{9}, At: parsed("server.9=a9:1:2"), Follows: true, Permission: LetIn}
 	greet(t, r, &invited)
-	_, err := r.Greet(&Hello{Server: 9, Incarnation: zab.Incarnation{99}, Cluster: cfg.Cluster, At: invited.At, Present: invited.Incarnation})
+	_, err := r.CheckHello(&Hello{Server: 9, Incarnation: zab.Incarnation{99}, Cluster: cfg.Cluster, At: invited.At, Present: invited.Incarnation})
 	require.ErrorContains(t, err, "already connected")
 }
 
 // TestRefusalNamesTheUnknownHost, even while so few dials have failed that none is logged.
 func TestRefusalNamesTheUnknownHost(t *testing.T) {
 	_, member, _ := rosters()
-	member.Failed(Endpoint{Dialled: true, Server: 2}, Failure{Text: "lookup b: no such host", UnknownHost: true, Normal: 3})
+	member.NoteConnectFailure(Endpoint{Dialled: true, Server: 2}, Failure{Text: "lookup b: no such host", UnknownHost: true, Normal: 3})
 	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, At: parsed("server.2=b:1:2")}
 	const want = "server 2 has to wait, because its name does not resolve: lookup b: no such host"
-	if err := member.locate(empty).wrongAddress(); err.Error() != want {
+	if err := member.identifyPeer(empty).wrongAddress(); err.Error() != want {
 		t.Errorf("got %v", err)
 	}
 }
@@ -307,17 +307,17 @@ func TestARestoredServerKeepsOutItsOldCluster(t *testing.T) {
 	table := []zab.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}}
 	restored := &zab.Configuration{Cluster: [16]byte{7}, Members: table[2:], Table: zab.RestoredTable}
 	r := New(Options{Self: 3, Table: table, TableHash: 5})
-	r.Configure(restored, []*zab.Configuration{restored}, noneConnected)
+	r.SetConfigurations(restored, []*zab.Configuration{restored}, noneConnected)
 	old := [16]byte{8}
-	for _, id := range []zxid.ServerID{1, 2, 4, HelperNumbers} {
+	for _, id := range []zxid.ServerID{1, 2, 4, FirstTransientID} {
 		for _, dialled := range []bool{false, true} {
-			_, err := r.Greet(&Hello{Server: id, Incarnation: zab.Incarnation{1}, Cluster: old, TableHash: 5, Dialled: dialled,
+			_, err := r.CheckHello(&Hello{Server: id, Incarnation: zab.Incarnation{1}, Cluster: old, TableHash: 5, Dialled: dialled,
 				At: parsed(fmt.Sprintf("server.%d=a:1:2", id))})
 			assert.ErrorContains(t, err, "but this server to cluster", id)
 			assert.NotErrorAs(t, err, new(*MisconfiguredError), id)
 		}
-		assert.False(t, r.YieldsTo(id, old), id)
+		assert.False(t, r.MustStopForOtherCluster(id, old), id)
 	}
-	_, err := r.Greet(&Hello{Server: 1, Incarnation: zab.Incarnation{2}, TableHash: 5, Dialled: true, At: parsed("server.1=a:1:2")})
+	_, err := r.CheckHello(&Hello{Server: 1, Incarnation: zab.Incarnation{2}, TableHash: 5, Dialled: true, At: parsed("server.1=a:1:2")})
 	assert.NoError(t, err, "a server that was emptied")
 }

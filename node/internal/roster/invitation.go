@@ -39,16 +39,16 @@ func GuestPath(inc zab.Incarnation) string {
 	return GuestPrefix + hex.EncodeToString(sum[:16])
 }
 
-// GuestNumber returns the server number in the data of a znode at GuestPath; 0 if there is none.
-func GuestNumber(data []byte) zxid.ServerID {
-	if at, hasAddresses := addressing.Announced(string(data)); hasAddresses {
+// ParseGuestID returns the server number in the data of a znode at GuestPath; 0 if there is none.
+func ParseGuestID(data []byte) zxid.ServerID {
+	if at, hasAddresses := addressing.ParseServerLine(string(data)); hasAddresses {
 		return zxid.ServerID(at.Number)
 	}
 	return 0
 }
 
-// ServersOnly returns an ACL entry that no login matches, so that only the super user has access.
-func ServersOnly() wire.ACL {
+// SuperUserOnlyACL returns an ACL entry that no login matches, so that only the super user has access.
+func SuperUserOnlyACL() wire.ACL {
 	return wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: "servers:only"}}
 }
 
@@ -58,7 +58,7 @@ func PermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs int64)
 	if t.Lives(GuestPath(inc), wallMs) {
 		return LetIn
 	}
-	invitation := ProvenInvitation(inc, proof)
+	invitation := VerifyJoinProof(inc, proof)
 	if invitation == "" || !t.Lives(invitation, wallMs) {
 		return Uninvited
 	}
@@ -68,8 +68,8 @@ func PermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs int64)
 	return Invited
 }
 
-// ProvenInvitation returns the InvitationPath of the token with which a data directory has made its proof; "" for a wrong proof.
-func ProvenInvitation(inc zab.Incarnation, proof []byte) string { return proven(inc[:], proof) }
+// VerifyJoinProof returns the InvitationPath of the token with which a data directory has made its proof; "" for a wrong proof.
+func VerifyJoinProof(inc zab.Incarnation, proof []byte) string { return verifyProof(inc[:], proof) }
 
 // SessionChallenge returns what a token signs for a client's session. It is shorter than an incarnation, so that one who
 // overhears the proof cannot join with it.
@@ -77,12 +77,12 @@ func SessionChallenge(session uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte("copy"), session)
 }
 
-// ProvenForSession is ProvenInvitation for a client's session.
-func ProvenForSession(session uint64, proof []byte) string {
-	return proven(SessionChallenge(session), proof)
+// VerifySessionProof is VerifyJoinProof for a client's session.
+func VerifySessionProof(session uint64, proof []byte) string {
+	return verifyProof(SessionChallenge(session), proof)
 }
 
-func proven(challenge, proof []byte) string {
+func verifyProof(challenge, proof []byte) string {
 	if len(proof) != ed25519.PublicKeySize+ed25519.SignatureSize {
 		return ""
 	}
@@ -93,15 +93,15 @@ func proven(challenge, proof []byte) string {
 	return InvitationPath(public)
 }
 
-// Redeem returns the transaction that uses up an invitation for a data directory. If two servers use the same token, the
+// RedeemInvitationTxn returns the transaction that uses up an invitation for a data directory. If two servers use the same token, the
 // first one in the log wins; the other transaction fails, because the invitation no longer exists
 // (rule one-token-one-server).
-func Redeem(h *Hello) []byte {
+func RedeemInvitationTxn(h *Hello) []byte {
 	invitation := wire.PathVersionRequest{Path: []byte(InvitationPath(h.Proof[:ed25519.PublicKeySize])), Version: -1}
 	guest := wire.CreateRequest{
 		Path: []byte(GuestPath(h.Incarnation)),
 		Data: []byte(h.At.Line()),
-		ACL:  wire.NewACLs(wire.WorldAnyone(wire.PermRead), ServersOnly()),
+		ACL:  wire.NewACLs(wire.WorldAnyone(wire.PermRead), SuperUserOnlyACL()),
 	}
 	body := invitation.Append(wire.AppendMultiOp(nil, wire.OpDelete))
 	body = guest.Append(wire.AppendMultiOp(body, wire.OpCreate))
@@ -116,7 +116,7 @@ func Redeem(h *Hello) []byte {
 var ErrToken = errors.New(refusal.BadToken.Words(0))
 
 // UninvitedError refuses a server that wants to follow without permission. If its Permission is Invited, it may follow
-// once the transaction from Redeem is committed.
+// once the transaction from RedeemInvitationTxn is committed.
 type UninvitedError struct{ Hello *Hello }
 
 func (e *UninvitedError) Error() string {

@@ -12,32 +12,32 @@ import (
 // greetFollower returns the error with which a server is refused on leader_port.
 func greetFollower(r *Roster, h Hello) error {
 	h.Follows = true
-	_, err := r.Greet(&h)
+	_, err := r.CheckHello(&h)
 	return err
 }
 
 func TestNamedGuestMustAnswerAtItsAddress(t *testing.T) {
 	_, r, _ := rosters()
 	future := []zab.Member{{ID: 4, Address: "d:1:2"}}
-	require.False(t, r.Name(future), "it is not connected")
+	require.False(t, r.AllowFutureMembers(future), "it is not connected")
 
 	guest := Hello{Server: 4, At: parsed("server.4=0.0.0.0:1:2"), Incarnation: zab.Incarnation{4}}
-	_, err := r.Greet(&guest)
+	_, err := r.CheckHello(&guest)
 	require.NoError(t, err)
 	require.Error(t, greetFollower(r, guest))
-	require.True(t, r.Name(future))
-	require.False(t, r.Name(future), "a second request does not wait again")
+	require.True(t, r.AllowFutureMembers(future))
+	require.False(t, r.AllowFutureMembers(future), "a second request does not wait again")
 	contacts := contactList(r.Contacts())
-	require.Equal(t, "d:2", contacts[contacts.index(4)].Places[0].ServerAddress)
+	require.Equal(t, "d:2", contacts[contacts.index(4)].Addresses[0].ElectionAddress)
 
-	r.Answered(4, guest.Incarnation, "elsewhere:2")
-	r.Answered(4, zab.Incarnation{5}, "d:2")
+	r.NoteDialAnswered(4, guest.Incarnation, "elsewhere:2")
+	r.NoteDialAnswered(4, zab.Incarnation{5}, "d:2")
 	require.Error(t, greetFollower(r, guest))
-	r.Answered(4, guest.Incarnation, "d:2")
+	r.NoteDialAnswered(4, guest.Incarnation, "d:2")
 	require.NoError(t, greetFollower(r, guest))
 
 	r.RevokePass(4)
-	r.Answered(4, guest.Incarnation, "d:2")
+	r.NoteDialAnswered(4, guest.Incarnation, "d:2")
 	require.Error(t, greetFollower(r, guest), "it has left")
 }
 
@@ -47,8 +47,8 @@ func TestRemovedServerNeedsANewPermission(t *testing.T) {
 	removed := Hello{Server: 2, At: parsed("server.2=b:1:2"), Incarnation: zab.Incarnation{2}, Cluster: without.Cluster, Removed: true}
 	start := func(o Options) *Roster {
 		r := New(o)
-		r.Configure(without, []*zab.Configuration{without}, noneConnected)
-		r.Answered(2, removed.Incarnation, "b:2")
+		r.SetConfigurations(without, []*zab.Configuration{without}, noneConnected)
+		r.NoteDialAnswered(2, removed.Incarnation, "b:2")
 		return r
 	}
 	r := start(Options{Self: 1, Table: table, TableHash: 5, Open: true})
@@ -57,7 +57,7 @@ func TestRemovedServerNeedsANewPermission(t *testing.T) {
 	require.NoError(t, greetFollower(r, unaware), "it must learn of its removal")
 	require.ErrorContains(t, greetFollower(r, removed), "no longer a member")
 	r.RevokePass(2)
-	r.Answered(2, removed.Incarnation, "b:2")
+	r.NoteDialAnswered(2, removed.Incarnation, "b:2")
 	require.ErrorContains(t, greetFollower(r, removed), "no longer a member")
 
 	invited := removed
@@ -72,7 +72,7 @@ func TestRemovedServerLosesItsPass(t *testing.T) {
 	r := New(Options{Self: 1, Table: members[:1], TableHash: 5})
 	for _, now := range [][]zab.Member{members, members[:1]} {
 		cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: now, Table: 5}
-		r.Configure(cfg, []*zab.Configuration{cfg}, func(zxid.ServerID) bool { return true })
+		r.SetConfigurations(cfg, []*zab.Configuration{cfg}, func(zxid.ServerID) bool { return true })
 	}
 	unaware := Hello{Server: 2, At: parsed("server.2=b:1:2"), Incarnation: zab.Incarnation{2}, Cluster: [16]byte{7}}
 	removed, stranger := unaware, unaware
@@ -87,12 +87,12 @@ func TestRemovedServerLosesItsPass(t *testing.T) {
 func TestEmptyAddressNamesNoGuest(t *testing.T) {
 	_, r, _ := rosters()
 	guest := Hello{Server: 4, At: parsed("server.4=d:1:2"), Incarnation: zab.Incarnation{4}}
-	_, err := r.Greet(&guest)
+	_, err := r.CheckHello(&guest)
 	require.NoError(t, err)
-	r.Answered(4, guest.Incarnation, "")
+	r.NoteDialAnswered(4, guest.Incarnation, "")
 	require.Error(t, greetFollower(r, guest))
 
-	require.True(t, r.Name([]zab.Member{{ID: 4, Address: "d:1:2"}}))
-	require.False(t, r.Name([]zab.Member{{ID: 4, Address: "0.0.0.0:1:2"}}))
+	require.True(t, r.AllowFutureMembers([]zab.Member{{ID: 4, Address: "d:1:2"}}))
+	require.False(t, r.AllowFutureMembers([]zab.Member{{ID: 4, Address: "0.0.0.0:1:2"}}))
 	require.Error(t, greetFollower(r, guest))
 }

@@ -55,9 +55,9 @@ const (
 	reasonsMax = 4
 )
 
-// Failed notes a failure, and reports whether to log it: the first failure beyond Failure.Normal is logged, and after it
+// NoteConnectFailure notes a failure, and reports whether to log it: the first failure beyond Failure.Normal is logged, and after it
 // each refusal with a new reason.
-func (r *Roster) Failed(at Endpoint, f Failure) (report bool) {
+func (r *Roster) NoteConnectFailure(at Endpoint, f Failure) (report bool) {
 	p := r.problemAt(at)
 	if p == nil {
 		return false
@@ -92,7 +92,7 @@ func (r *Roster) problemAt(at Endpoint) *problem {
 		if r.servers[at.Server] == nil && len(r.servers) >= recordsMax {
 			return nil
 		}
-		return &r.record(at.Server).problem
+		return &r.findOrAdd(at.Server).problem
 	}
 	if r.callers[at.Host] == nil && len(r.callers) < callersMax {
 		r.callers[at.Host] = &problem{}
@@ -100,8 +100,8 @@ func (r *Roster) problemAt(at Endpoint) *problem {
 	return r.callers[at.Host]
 }
 
-// Connected notes a good connection, which ends the problem of its endpoint.
-func (r *Roster) Connected(at Endpoint) {
+// NoteConnected notes a good connection, which ends the problem of its endpoint.
+func (r *Roster) NoteConnected(at Endpoint) {
 	if !at.Dialled {
 		delete(r.callers, at.Host)
 	} else if s := r.servers[at.Server]; s != nil {
@@ -109,22 +109,22 @@ func (r *Roster) Connected(at Endpoint) {
 	}
 }
 
-// unlistedCaller is the last server that got a StrangerError, and is not in the node table.
+// unlistedCaller is the last server that got a UnknownClusterError, and is not in the node table.
 type unlistedCaller struct {
 	address         string
 	sweepsSinceCall int
 }
 
-// UnlistedCaller returns the address of a server of an unknown cluster that keeps connecting to this one; "" for none.
+// UnknownPeerAddress returns the address of a server of an unknown cluster that keeps connecting to this one; "" for none.
 // It returns an address only while this server has no data, and has found no cluster through its own node table.
-func (r *Roster) UnlistedCaller() string {
+func (r *Roster) UnknownPeerAddress() string {
 	if r.cluster != noCluster || r.expectedCluster != noCluster || r.unlisted.sweepsSinceCall > 1 {
 		return ""
 	}
 	return r.unlisted.address
 }
 
-func (r *Roster) sweepCallers() {
+func (r *Roster) forgetOldFailures() {
 	r.unlisted.sweepsSinceCall++
 	for host, p := range r.callers {
 		p.sweepsSinceFailure++
@@ -134,12 +134,12 @@ func (r *Roster) sweepCallers() {
 	}
 }
 
-// Problem says why this server cannot connect to another one; "" if it knows no reason.
-func (r *Roster) Problem(id zxid.ServerID) string { return r.find(id).problem.explanation }
+// ConnectionProblem says why this server cannot connect to another one; "" if it knows no reason.
+func (r *Roster) ConnectionProblem(id zxid.ServerID) string { return r.find(id).problem.explanation }
 
-// Refusal returns why the given server has refused this one, or else why the lowest-numbered one has that gave a code.
-func (r *Roster) Refusal(preferred zxid.ServerID) refusal.Code {
-	for _, id := range append([]zxid.ServerID{preferred}, r.numbers()...) {
+// RefusalCode returns why the given server has refused this one, or else why the lowest-numbered one has that gave a code.
+func (r *Roster) RefusalCode(preferred zxid.ServerID) refusal.Code {
+	for _, id := range append([]zxid.ServerID{preferred}, r.serverIDs()...) {
 		if p := &r.find(id).problem; p.code != "" || id == preferred && p.explanation != "" {
 			return p.code
 		}
@@ -151,9 +151,9 @@ func (r *Roster) Refusal(preferred zxid.ServerID) refusal.Code {
 // an existing cluster.
 func (r *Roster) RefusedByCluster(id zxid.ServerID) bool { return r.find(id).problem.fromCluster }
 
-// AnyProblem returns the Problem of the lowest-numbered server that has one. If there is none, it returns the problem
+// AnyConnectionProblem returns the ConnectionProblem of the lowest-numbered server that has one. If there is none, it returns the problem
 // with the calling host that sorts first.
-func (r *Roster) AnyProblem() (why string) {
+func (r *Roster) AnyConnectionProblem() (why string) {
 	var lowest zxid.ServerID
 	for id, s := range r.servers {
 		if s.problem.explanation != "" && (why == "" || id < lowest) {
@@ -174,14 +174,16 @@ func (r *Roster) AnyProblem() (why string) {
 	return why
 }
 
-// Transfer describes the failed attempts to send a snapshot to a server, since the last one that succeeded.
-type Transfer struct {
+// SnapshotRetry describes the failed attempts to send a snapshot to a server, since the last one that succeeded.
+type SnapshotRetry struct {
 	Failures int
 	Next     Nanos // the earliest time of the next attempt
 }
 
-// Transfer returns what SetTransfer has stored.
-func (r *Roster) Transfer(to zxid.ServerID) Transfer { return r.find(to).transfer }
+// SnapshotRetryFor returns what SetSnapshotRetry has stored.
+func (r *Roster) SnapshotRetryFor(to zxid.ServerID) SnapshotRetry { return r.find(to).transfer }
 
-// SetTransfer stores the state of the transfers to a server.
-func (r *Roster) SetTransfer(to zxid.ServerID, t Transfer) { r.recordUnlessFull(to).transfer = t }
+// SetSnapshotRetry stores the state of the transfers to a server.
+func (r *Roster) SetSnapshotRetry(to zxid.ServerID, t SnapshotRetry) {
+	r.findOrAddUnlessFull(to).transfer = t
+}

@@ -22,10 +22,10 @@ type ReplacedError struct {
 
 func (e *ReplacedError) Error() string {
 	return fmt.Sprintf("%s, which runs at %s; stop the former one%s, and move its data directory aside before you use it again",
-		refusal.Replaced.Words(uint32(e.Server)), e.Member, e.where())
+		refusal.Replaced.Words(uint32(e.Server)), e.Member, e.describeReplacement())
 }
 
-func (e *ReplacedError) where() string {
+func (e *ReplacedError) describeReplacement() string {
 	if e.At == "" {
 		return ""
 	}
@@ -35,12 +35,12 @@ func (e *ReplacedError) where() string {
 // Refuses implements refusal.Coded.
 func (e *ReplacedError) Refuses() (uint32, refusal.Code) { return uint32(e.Server), refusal.Replaced }
 
-// NoteCommitted tells the roster the zxid of the committed configuration. Call it together with Configure.
+// NoteCommitted tells the roster the zxid of the committed configuration. Call it together with SetConfigurations.
 func (r *Roster) NoteCommitted(at zxid.Zxid) { r.committedAt = at }
 
 // checkReplaced refuses a data directory that has lost its vote, unless it answers at the member's address. At that
 // address it may get the vote back, for example after the server was once started without its volume by mistake.
-func (r *Roster) checkReplaced(c *caller) error {
+func (r *Roster) checkReplaced(c *incomingPeer) error {
 	if c.VotesAsOf == 0 || c.VotesAsOf >= r.committedAt {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (r *Roster) checkReplaced(c *caller) error {
 		return nil
 	}
 	for _, member := range c.addresses.configured {
-		if member.Incarnation == c.Incarnation || c.addresses.atAddress(&member.Member, c.Incarnation) {
+		if member.Incarnation == c.Incarnation || c.addresses.hasAnsweredAtMemberAddress(&member.Member, c.Incarnation) {
 			return nil
 		}
 	}
@@ -72,11 +72,11 @@ func (m *replacedMachine) sweep() {
 	}
 }
 
-// Replaced describes each machine that still runs although it was replaced, in the order of their numbers.
-func (r *Roster) Replaced() (machines []string) {
-	for _, id := range r.numbers() {
+// ReplacedMachines describes each machine that still runs although it was replaced, in the order of their numbers.
+func (r *Roster) ReplacedMachines() (machines []string) {
+	for _, id := range r.serverIDs() {
 		if refused := r.servers[id].replaced.refusal; refused != nil {
-			machines = append(machines, fmt.Sprintf("the former server %d still runs%s", id, refused.where()))
+			machines = append(machines, fmt.Sprintf("the former server %d still runs%s", id, refused.describeReplacement()))
 		}
 	}
 	return machines

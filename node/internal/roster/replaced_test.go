@@ -31,7 +31,7 @@ func TestReplacedDirectoryIsRefused(t *testing.T) {
 		r.NoteCommitted(committedAt)
 		h := test.hello
 		h.Server, h.Incarnation, h.Cluster, h.At = 2, formerDirectory, cfg.Cluster, parsed("server.2=b2:1:2")
-		_, err := r.Greet(&h)
+		_, err := r.CheckHello(&h)
 		if _, is := errors.AsType[*ReplacedError](err); is != test.refused || !is && err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -41,18 +41,18 @@ func TestReplacedDirectoryIsRefused(t *testing.T) {
 func TestReplacedMachineIsNamedWhileItRuns(t *testing.T) {
 	r, cfg := runningRoster()
 	r.NoteCommitted(100)
-	_, refusal := r.Greet(&Hello{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster, At: parsed("server.2=b2:1:2"), VotesAsOf: 50})
-	r.Sweep(noneConnected)
-	if got, want := r.Replaced(), []string{"the former server 2 still runs at b2:2"}; !slices.Equal(got, want) {
+	_, refusal := r.CheckHello(&Hello{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster, At: parsed("server.2=b2:1:2"), VotesAsOf: 50})
+	r.ForgetDisconnected(noneConnected)
+	if got, want := r.ReplacedMachines(), []string{"the former server 2 still runs at b2:2"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	r.Sweep(noneConnected)
-	if got := r.Replaced(); got != nil {
+	r.ForgetDisconnected(noneConnected)
+	if got := r.ReplacedMachines(); got != nil {
 		t.Errorf("it has stopped calling, but the roster reports %q", got)
 	}
 
 	former := New(Options{Self: 2})
-	former.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+	former.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
 	if !former.RefusedAsReplaced(cfg.Cluster, refusal) || former.RefusedAsReplaced([16]byte{8}, refusal) {
 		t.Errorf("the former server must believe its own cluster, and no other: %v", refusal)
 	}
@@ -71,8 +71,8 @@ func TestReplacementLearnsWhereItWasReached(t *testing.T) {
 // hostForServer2 returns what a roster tells a server that has answered at an address, and does not know its own host.
 func hostForServer2(t *testing.T, r *Roster, address string) string {
 	t.Helper()
-	r.Answered(2, zab.Incarnation{9}, address)
-	v, err := r.Greet(&Hello{Server: 2, Incarnation: zab.Incarnation{9}, Cluster: r.cluster, At: parsed("server.2=0.0.0.0:1:2")})
+	r.NoteDialAnswered(2, zab.Incarnation{9}, address)
+	v, err := r.CheckHello(&Hello{Server: 2, Incarnation: zab.Incarnation{9}, Cluster: r.cluster, At: parsed("server.2=0.0.0.0:1:2")})
 	require.NoError(t, err)
 	return v.ReachedAt
 }
@@ -83,7 +83,7 @@ func TestEditedRowIsNotOutdated(t *testing.T) {
 	edited := before.opt
 	edited.TableHash = 7
 	r := New(edited)
-	r.Configure(cfg, []*zab.Configuration{cfg}, noneConnected)
+	r.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
 	if got := hostForServer2(t, r, "a2:2"); got != "" {
 		t.Errorf("before the members have had the row: got the host %q, want that of the table", got)
 	}
@@ -91,7 +91,7 @@ func TestEditedRowIsNotOutdated(t *testing.T) {
 	for _, address := range []string{"b2:1:2", "c2:1:2"} {
 		next := &zab.Configuration{Cluster: cfg.Cluster, Members: slices.Clone(cfg.Members)}
 		next.Member(2).Address = address
-		r.Configure(next, []*zab.Configuration{next}, noneConnected)
+		r.SetConfigurations(next, []*zab.Configuration{next}, noneConnected)
 	}
 	if got := hostForServer2(t, r, "c2:2"); got != "c2" {
 		t.Errorf("after the member has left the row's address: got the host %q, want c2", got)
@@ -102,11 +102,11 @@ func TestEditedRowIsNotOutdated(t *testing.T) {
 func TestReplacedObserverGivesWay(t *testing.T) {
 	former, successor := zab.Incarnation{3}, zab.Incarnation{33}
 	r, cfg := runningRoster()
-	r.Answered(3, successor, "a3:2")
-	if _, err := r.Greet(&Hello{Server: 3, Incarnation: former, Cluster: cfg.Cluster, Present: successor}); err == nil {
+	r.NoteDialAnswered(3, successor, "a3:2")
+	if _, err := r.CheckHello(&Hello{Server: 3, Incarnation: former, Cluster: cfg.Cluster, Present: successor}); err == nil {
 		t.Error("the former observer displaces the one at the member's address")
 	}
-	if v, err := r.Greet(&Hello{Server: 3, Incarnation: successor, Cluster: cfg.Cluster, Present: former}); err != nil || !v.Replace {
+	if v, err := r.CheckHello(&Hello{Server: 3, Incarnation: successor, Cluster: cfg.Cluster, Present: former}); err != nil || !v.Replace {
 		t.Errorf("the observer at the member's address does not displace the former one: %v", err)
 	}
 }
@@ -114,14 +114,14 @@ func TestReplacedObserverGivesWay(t *testing.T) {
 // Rule copies-do-not-vote: a voter must not be refused later for what another machine with its number has reported.
 func TestHeartbeatsCountForTheDirectoryThatSendsThem(t *testing.T) {
 	r, cfg := runningRoster()
-	voter := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Run: RunNumber(1, 0), Progress: 5, Follows: true}
+	voter := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, Run: NewRunID(1, 0), Progress: 5, Follows: true}
 	for _, h := range []Hello{{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster}, voter} {
-		_, err := r.Greet(&h)
+		_, err := r.CheckHello(&h)
 		require.NoError(t, err)
 	}
-	r.NoteDurable(2, zab.Incarnation{}, 900)
-	voter.Run = RunNumber(2, 0)
-	if _, err := r.Greet(&voter); err != nil {
+	r.NoteDurableProgress(2, zab.Incarnation{}, 900)
+	voter.Run = NewRunID(2, 0)
+	if _, err := r.CheckHello(&voter); err != nil {
 		t.Errorf("the voter is refused after a restart: %v", err)
 	}
 }
@@ -130,6 +130,6 @@ func TestVoterThatHasMissedAChangeIsNotReplaced(t *testing.T) {
 	r, cfg := runningRoster()
 	r.NoteCommitted(100)
 	h := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, At: parsed("server.2=a2:1:2"), VotesAsOf: 50}
-	_, err := r.Greet(&h)
+	_, err := r.CheckHello(&h)
 	assert.NoError(t, err)
 }

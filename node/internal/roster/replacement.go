@@ -12,15 +12,15 @@ import (
 // without losing the quorum. So in this one case, a server adopts its edited table while it runs
 // (rule lost-row-needs-no-restart). The table still needs a quorum, like any other.
 
-// mayReplaceLost reports whether a hello seems to come from the replacement of a lost voter. The sender must be without
+// mayReplaceLostVoter reports whether a hello seems to come from the replacement of a lost voter. The sender must be without
 // data, and its node table must differ from this server's. It must also have the number of a voter that is not
 // connected, and an address other than that voter's.
-func (r *Roster) mayReplaceLost(h *Hello, claimed *parsedLine) bool {
+func (r *Roster) mayReplaceLostVoter(h *Hello, claimed *parsedLine) bool {
 	if r.opt.TableHash == 0 || h.TableHash == 0 || h.TableHash == r.opt.TableHash {
 		return false
 	}
 	voter := r.voter(h.Server)
-	if voter == nil || !h.empty() {
+	if voter == nil || !h.hasNoData() {
 		return false
 	}
 	if h.Present != (zab.Incarnation{}) && h.Present != h.Incarnation {
@@ -46,7 +46,7 @@ func (r *Roster) AdoptTable(lost zxid.ServerID, table []zab.Member, contacts []a
 		if member == nil || member.Voter != listed.Voter || !member.Vote.Equal(listed.Vote) {
 			return false
 		}
-		moves := !memberlist.SameAddresses(view.Complete(listed, cfg), view.Complete(member, cfg))
+		moves := !memberlist.SameAddresses(view.AddressWithClientPorts(listed, cfg), view.AddressWithClientPorts(member, cfg))
 		if moves != (listed.ID == lost) {
 			return false
 		}

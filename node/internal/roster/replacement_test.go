@@ -24,7 +24,7 @@ func TestOnlyAReplacementAsksForTheTable(t *testing.T) {
 	} {
 		h := Hello{Server: 2, Incarnation: zab.Incarnation{9}, TableHash: 6, At: parsed("server.2=c2:1:2")}
 		c.change(&h)
-		if v, _ := r.Greet(&h); v.MayReplaceLost != c.want {
+		if v, _ := r.CheckHello(&h); v.MayReplaceLost != c.want {
 			t.Errorf("%s: %+v", name, v)
 		}
 	}
@@ -51,7 +51,7 @@ func TestOnlyTheLostRowIsAdopted(t *testing.T) {
 		if adopted := r.AdoptTable(2, c.edit(table), nil, 6); adopted != c.want {
 			t.Errorf("%s: adopted is %v", name, adopted)
 		}
-		if expected := slices.Contains(r.find(2).expected(), "c2:2"); expected != c.want {
+		if expected := slices.Contains(r.find(2).expectedAddresses(), "c2:2"); expected != c.want {
 			t.Errorf("%s: the new address counts: %v", name, expected)
 		}
 	}

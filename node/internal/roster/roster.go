@@ -12,9 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// HelperNumbers is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
+// FirstTransientID is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
 // above the numbers of members.
-const HelperNumbers = memberlist.HelperNumbers
+const FirstTransientID = memberlist.FirstTransientID
 
 const (
 	// guestsMax limits the servers that follow without being members.
@@ -56,7 +56,7 @@ type Roster struct {
 	inForce []*zab.Configuration
 	// committedAt is the zxid of the oldest configuration in force, or of an earlier one.
 	committedAt zxid.Zxid
-	// knewCluster is set once this server has had a configuration that it was allowed to dial; see isForeign.
+	// knewCluster is set once this server has had a configuration that it was allowed to dial; see isConfigUnrelatedToTable.
 	knewCluster bool
 
 	servers map[zxid.ServerID]*server
@@ -71,14 +71,14 @@ type server struct {
 	// relation is changed only by apply.
 	relation Relation
 	// pass is valid while the relation is Guest or AddedGuest.
-	pass Pass
+	pass GuestPass
 	// missing is set if the server was not connected at the last sweep.
 	missing bool
 
 	addresses
 
 	// directories are the data directories that have used this number. The one that was accepted last comes last.
-	directories []*directory
+	directories []*dataDirInfo
 	// heartbeatDirectory is the data directory that was accepted last on server_port, and so sends the heartbeats.
 	heartbeatDirectory zab.Incarnation
 	// replaced is a machine that was refused lately, because its vote has gone to another data directory.
@@ -92,12 +92,12 @@ type server struct {
 
 	roundTrip roundTrip
 	problem   problem // with the connections that this server opens
-	transfer  Transfer
+	transfer  SnapshotRetry
 }
 
-// Pass admits a guest, which is a server that is connected without being a member. It has the guest's addresses, and
+// GuestPass admits a guest, which is a server that is connected without being a member. It has the guest's addresses, and
 // says which data directory may follow.
-type Pass struct {
+type GuestPass struct {
 	At wire.EnsembleServer
 	// Incarnation is the data directory that may follow; zero if none has permission yet.
 	Incarnation zab.Incarnation
@@ -122,10 +122,10 @@ func (r *Roster) SetOptions(o Options) {
 	}
 	for _, m := range o.Table {
 		listed := newRow(m)
-		r.record(m.ID).listed = &listed
+		r.findOrAdd(m.ID).listed = &listed
 	}
 	r.updateRelations()
-	r.noteRowsInForce()
+	r.markTableRowsInUse()
 }
 
 // find returns a server's record for reading. For an unknown server, that is an empty one.
@@ -139,8 +139,8 @@ func (r *Roster) find(id zxid.ServerID) *server {
 // emptyRecord is the record of all servers that have none. It is never changed.
 var emptyRecord server
 
-// record returns a server's record, and creates it if necessary.
-func (r *Roster) record(id zxid.ServerID) *server {
+// findOrAdd returns a server's record, and creates it if necessary.
+func (r *Roster) findOrAdd(id zxid.ServerID) *server {
 	s := r.servers[id]
 	if s == nil {
 		s = &server{}
@@ -149,40 +149,40 @@ func (r *Roster) record(id zxid.ServerID) *server {
 	return s
 }
 
-// recordUnlessFull is like Roster.record, but for a server that may be an outsider. If the roster is full, it returns a
+// findOrAddUnlessFull is like Roster.findOrAdd, but for a server that may be an outsider. If the roster is full, it returns a
 // record that is not kept.
-func (r *Roster) recordUnlessFull(id zxid.ServerID) *server {
+func (r *Roster) findOrAddUnlessFull(id zxid.ServerID) *server {
 	if r.servers[id] == nil && len(r.servers) >= recordsMax {
 		return &server{}
 	}
-	return r.record(id)
+	return r.findOrAdd(id)
 }
 
-// numbers returns the numbers of all records in ascending order.
-func (r *Roster) numbers() []zxid.ServerID { return slices.Sorted(maps.Keys(r.servers)) }
+// serverIDs returns the numbers of all records in ascending order.
+func (r *Roster) serverIDs() []zxid.ServerID { return slices.Sorted(maps.Keys(r.servers)) }
 
-// Configure tells the roster the committed configuration, which may be nil, and the configurations in force. A removed
+// SetConfigurations tells the roster the committed configuration, which may be nil, and the configurations in force. A removed
 // member that is still connected becomes a guest, so that it can learn of its removal.
-func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configuration, connected func(zxid.ServerID) bool) {
+func (r *Roster) SetConfigurations(committed *zab.Configuration, inForce []*zab.Configuration, connected func(zxid.ServerID) bool) {
 	if committed != nil {
 		r.cluster = committed.Cluster
 	}
 	if slices.Equal(inForce, r.inForce) {
 		return
 	}
-	wasForeign := slices.ContainsFunc(r.inForce, r.isForeign)
+	wasForeign := slices.ContainsFunc(r.inForce, r.isConfigUnrelatedToTable)
 	r.knewCluster = r.knewCluster || len(r.inForce) > 0 && !wasForeign
 	formerRows := r.replaceRows(inForce)
 	r.inForce = slices.Clone(inForce)
 	r.updateRelations()
-	r.noteRowsInForce()
+	r.markTableRowsInUse()
 	for _, former := range formerRows {
 		if wasForeign { // this server may be a copy, and the original cluster may run at the former address
 			former.parsedLine = r.find(former.ID).announced
 		}
 		if former.valid && r.find(former.ID).relation == Outsider && connected(former.ID) {
 			// If there are too many guests, it stays an outsider.
-			_, _ = r.Admit(former.ID, Pass{At: former.server, Incarnation: former.Incarnation})
+			_, _ = r.AdmitGuest(former.ID, GuestPass{At: former.server, Incarnation: former.Incarnation})
 		}
 	}
 }
@@ -190,7 +190,7 @@ func (r *Roster) Configure(committed *zab.Configuration, inForce []*zab.Configur
 // replaceRows gives each server its rows from these configurations. It returns one former row for each server, other
 // than this one, that had a row with addresses.
 func (r *Roster) replaceRows(inForce []*zab.Configuration) (former []row) {
-	for _, id := range r.numbers() {
+	for _, id := range r.serverIDs() {
 		s := r.servers[id]
 		for _, old := range slices.Backward(s.configured) {
 			if old.valid && id != r.opt.Self {
@@ -202,7 +202,7 @@ func (r *Roster) replaceRows(inForce []*zab.Configuration) (former []row) {
 	}
 	for _, cfg := range slices.Backward(inForce) {
 		for _, m := range cfg.Members {
-			s := r.record(m.ID)
+			s := r.findOrAdd(m.ID)
 			s.configured = append(s.configured, newRow(m))
 		}
 	}
@@ -218,16 +218,16 @@ func (r *Roster) updateRelations() {
 			named = s.listed != nil
 		}
 		if named {
-			s.apply(added)
+			s.applyEvent(added)
 		} else {
-			s.apply(removed)
+			s.applyEvent(removed)
 		}
 	}
 }
 
-// noteRowsInForce sets listedWasInForce for the rows of the node table whose address a configuration in force has. It
+// markTableRowsInUse sets listedWasInForce for the rows of the node table whose address a configuration in force has. It
 // sets it for all rows if a configuration was made from this very table.
-func (r *Roster) noteRowsInForce() {
+func (r *Roster) markTableRowsInUse() {
 	tableFollowed := slices.ContainsFunc(r.inForce, func(cfg *zab.Configuration) bool { return cfg.Table == r.opt.TableHash })
 	for _, s := range r.servers {
 		if s.listed == nil {
@@ -242,28 +242,28 @@ func (r *Roster) noteRowsInForce() {
 	}
 }
 
-// Admit makes a server a guest, and reports whether the guest or its address is new.
-func (r *Roster) Admit(id zxid.ServerID, pass Pass) (isNew bool, err error) {
-	if !r.find(id).relation.hasPass() && len(r.Guests()) >= guestsMax {
+// AdmitGuest makes a server a guest, and reports whether the guest or its address is new.
+func (r *Roster) AdmitGuest(id zxid.ServerID, pass GuestPass) (isNew bool, err error) {
+	if !r.find(id).relation.isGuest() && len(r.Guests()) >= guestsMax {
 		return false, fmt.Errorf("%d servers follow without being members, which is the limit", guestsMax)
 	}
-	s := r.record(id)
-	isNew = !s.relation.hasPass() || s.pass.At.Line() != pass.At.Line() || s.pass.CallsOnly != pass.CallsOnly
-	s.apply(admitted)
+	s := r.findOrAdd(id)
+	isNew = !s.relation.isGuest() || s.pass.At.Line() != pass.At.Line() || s.pass.CallsOnly != pass.CallsOnly
+	s.applyEvent(admitted)
 	s.pass = pass
 	return isNew, nil
 }
 
 // Guest returns the pass of a server that has come as a guest.
-func (r *Roster) Guest(id zxid.ServerID) (Pass, bool) {
+func (r *Roster) Guest(id zxid.ServerID) (GuestPass, bool) {
 	s := r.find(id)
-	return s.pass, s.relation.hasPass()
+	return s.pass, s.relation.isGuest()
 }
 
 // Guests returns the servers that have a pass, in ascending order.
 func (r *Roster) Guests() (ids []zxid.ServerID) {
 	for id, s := range r.servers {
-		if s.relation.hasPass() {
+		if s.relation.isGuest() {
 			ids = append(ids, id)
 		}
 	}
@@ -271,48 +271,48 @@ func (r *Roster) Guests() (ids []zxid.ServerID) {
 	return ids
 }
 
-// Sweep forgets the servers that were not connected at this sweep and the one before it. One sweep is not enough,
+// ForgetDisconnected forgets the servers that were not connected at this sweep and the one before it. One sweep is not enough,
 // because a server may be in the middle of reconnecting. The caller sweeps every few seconds.
 //
 // It returns the servers whose records are gone, and whether Contacts has changed.
-func (r *Roster) Sweep(connected func(zxid.ServerID) bool) (forgotten []zxid.ServerID, contactsChanged bool) {
-	for _, id := range r.numbers() {
+func (r *Roster) ForgetDisconnected(connected func(zxid.ServerID) bool) (forgotten []zxid.ServerID, contactsChanged bool) {
+	for _, id := range r.serverIDs() {
 		s := r.servers[id]
 		s.replaced.sweep()
 		switch {
-		case r.isPermanent(id) || connected(id):
+		case r.survivesDisconnect(id) || connected(id):
 			s.missing = false
 		case !s.missing:
 			s.missing = true
 		default:
-			contactsChanged = contactsChanged || s.relation.hasPass()
+			contactsChanged = contactsChanged || s.relation.isGuest()
 			r.RevokePass(id)
 			if r.servers[id] == nil {
 				forgotten = append(forgotten, id)
 			}
 		}
 	}
-	r.sweepCallers()
+	r.forgetOldFailures()
 	return forgotten, contactsChanged
 }
 
-// isPermanent reports whether a server keeps its record and its relation however long it is disconnected.
-func (r *Roster) isPermanent(id zxid.ServerID) bool {
+// survivesDisconnect reports whether a server keeps its record and its relation however long it is disconnected.
+func (r *Roster) survivesDisconnect(id zxid.ServerID) bool {
 	s := r.find(id)
-	if s.relation.hasPass() {
+	if s.relation.isGuest() {
 		return false
 	}
 	return s.relation == Member || s.listed != nil || id == r.opt.Self
 }
 
-// RevokePass takes a guest's Pass away, as Sweep does when the guest has left, and removes its record. A member keeps
+// RevokePass takes a guest's GuestPass away, as ForgetDisconnected does when the guest has left, and removes its record. A member keeps
 // its record, and a server of the node table keeps its row.
 func (r *Roster) RevokePass(id zxid.ServerID) {
 	s := r.servers[id]
 	if s == nil {
 		return
 	}
-	s.apply(departed)
+	s.applyEvent(departed)
 	s.missing = false
 	switch {
 	case s.relation == Member:

@@ -26,13 +26,13 @@ func TestLifeCycleOfARecord(t *testing.T) {
 	r, before := runningRoster()
 	after := withVoter(before, 5)
 	configure := func(connected func(zxid.ServerID) bool, inForce ...*zab.Configuration) func() {
-		return func() { r.Configure(inForce[0], inForce, connected) }
+		return func() { r.SetConfigurations(inForce[0], inForce, connected) }
 	}
 	sweep := func(connected func(zxid.ServerID) bool) func() {
-		return func() { r.Sweep(connected) }
+		return func() { r.ForgetDisconnected(connected) }
 	}
 	greet := func() {
-		_, err := r.Greet(&Hello{Server: 5, Incarnation: zab.Incarnation{5}, At: parsed("server.5=a5:1:2")})
+		_, err := r.CheckHello(&Hello{Server: 5, Incarnation: zab.Incarnation{5}, At: parsed("server.5=a5:1:2")})
 		require.NoError(t, err)
 	}
 	for _, step := range []struct {
@@ -49,12 +49,12 @@ func TestLifeCycleOfARecord(t *testing.T) {
 		{"that record is lost", configure(noneConnected, before), Guest, true},
 		{"it is added", configure(noneConnected, after), AddedGuest, true},
 		{"it is missing twice", sweep(noneConnected), Member, true},
-		{"it stays away", func() { r.Sweep(noneConnected); r.Sweep(noneConnected) }, Member, true},
+		{"it stays away", func() { r.ForgetDisconnected(noneConnected); r.ForgetDisconnected(noneConnected) }, Member, true},
 		{"it is removed while it runs", configure(allConnected, before), Guest, true},
 		{"it is added again", configure(noneConnected, after), AddedGuest, true},
-		{"it stops", func() { r.Sweep(noneConnected); r.Sweep(noneConnected) }, Member, true},
+		{"it stops", func() { r.ForgetDisconnected(noneConnected); r.ForgetDisconnected(noneConnected) }, Member, true},
 		{"it is removed while it is down", configure(noneConnected, before), Outsider, true},
-		{"it never returns", func() { r.Sweep(noneConnected); r.Sweep(noneConnected) }, Outsider, false},
+		{"it never returns", func() { r.ForgetDisconnected(noneConnected); r.ForgetDisconnected(noneConnected) }, Outsider, false},
 	} {
 		step.do()
 		relation := r.find(5).relation
@@ -78,22 +78,22 @@ func TestOutsidersAreLimitedAndForgotten(t *testing.T) {
 	records := len(r.servers)
 	refusal := Failure{Text: "refused", Explanation: "refused"}
 	for id := range zxid.ServerID(2 * recordsMax) {
-		r.Answered(100+id, zab.Incarnation{1}, "a2:2")
-		r.Failed(Endpoint{Dialled: true, Server: 100 + id}, refusal)
-		r.Failed(Endpoint{Host: fmt.Sprint("host", id)}, refusal)
+		r.NoteDialAnswered(100+id, zab.Incarnation{1}, "a2:2")
+		r.NoteConnectFailure(Endpoint{Dialled: true, Server: 100 + id}, refusal)
+		r.NoteConnectFailure(Endpoint{Host: fmt.Sprint("host", id)}, refusal)
 	}
 	if len(r.servers) > recordsMax || len(r.callers) > callersMax {
 		t.Errorf("%d records and %d callers", len(r.servers), len(r.callers))
 	}
-	v, err := r.Greet(&Hello{Server: 5, Cluster: cfg.Cluster, At: parsed("server.5=a5:1:2")})
+	v, err := r.CheckHello(&Hello{Server: 5, Cluster: cfg.Cluster, At: parsed("server.5=a5:1:2")})
 	if err != nil || !v.NewGuest {
 		t.Errorf("a guest of a full roster: %+v, %v", v, err)
 	}
 	for range callerSweeps {
-		r.Sweep(noneConnected)
+		r.ForgetDisconnected(noneConnected)
 	}
-	if len(r.servers) != records || len(r.callers) != 0 || r.AnyProblem() != "" {
-		t.Errorf("%d records are left, want %d; %d callers; problem %q", len(r.servers), records, len(r.callers), r.AnyProblem())
+	if len(r.servers) != records || len(r.callers) != 0 || r.AnyConnectionProblem() != "" {
+		t.Errorf("%d records are left, want %d; %d callers; problem %q", len(r.servers), records, len(r.callers), r.AnyConnectionProblem())
 	}
 }
 
@@ -101,16 +101,16 @@ func TestOutsidersAreLimitedAndForgotten(t *testing.T) {
 func TestViewNeverChanges(t *testing.T) {
 	r, cfg := runningRoster()
 	first, second := zab.Incarnation{8}, zab.Incarnation{9}
-	r.Answered(2, first, "a2:2")
+	r.NoteDialAnswered(2, first, "a2:2")
 	view := r.View()
-	r.Answered(2, second, "a2:2")
-	r.Announce(2, parsed("server.2=a2:1:2;2181"))
+	r.NoteDialAnswered(2, second, "a2:2")
+	r.SetAnnouncedAddress(2, parsed("server.2=a2:1:2;2181"))
 	voter := cfg.Member(2)
-	if !view.AtAddress(voter, first) || view.AtAddress(voter, second) || view.Complete(voter, cfg) != voter.Address {
+	if !view.HasAnsweredAtAddress(voter, first) || view.HasAnsweredAtAddress(voter, second) || view.AddressWithClientPorts(voter, cfg) != voter.Address {
 		t.Error("the old view has changed")
 	}
 	view = r.View()
-	if view.AtAddress(voter, first) || !view.AtAddress(voter, second) || view.Complete(voter, cfg) != "a2:1:2:participant;a2:2181" {
+	if view.HasAnsweredAtAddress(voter, first) || !view.HasAnsweredAtAddress(voter, second) || view.AddressWithClientPorts(voter, cfg) != "a2:1:2:participant;a2:2181" {
 		t.Error("the new view lacks the changes")
 	}
 }
@@ -121,28 +121,28 @@ func TestMisdirections(t *testing.T) {
 		name                      string
 		id                        zxid.ServerID
 		stored, listed, announced string
-		want                      []Misdirection
+		want                      []ClientAddressMismatch
 	}{
 		{"another spelling", other, ";2181", ";h:2181", ";h:2181", nil},
 		{"not announced", other, ";2191", "", "", nil},
-		{"another port", self, ";2191", "", ";2181", []Misdirection{{self, "h:2191", "h:2181"}}},
-		{"another secure port", self, ";;2291", "", ";;2281", []Misdirection{{self, "h:2291", "h:2281"}}},
-		{"a host of its own", self, ";c:2181", ";h:2181", ";h:2181", []Misdirection{{self, "c:2181", "h:2181"}}},
-		{"back to the server's host", other, ";2181", ";c:2181", ";c:2181", []Misdirection{{other, "h:2181", "c:2181"}}},
+		{"another port", self, ";2191", "", ";2181", []ClientAddressMismatch{{self, "h:2191", "h:2181"}}},
+		{"another secure port", self, ";;2291", "", ";;2281", []ClientAddressMismatch{{self, "h:2291", "h:2281"}}},
+		{"a host of its own", self, ";c:2181", ";h:2181", ";h:2181", []ClientAddressMismatch{{self, "c:2181", "h:2181"}}},
+		{"back to the server's host", other, ";2181", ";c:2181", ";c:2181", []ClientAddressMismatch{{other, "h:2181", "c:2181"}}},
 		{"behind NAT, seen by others", other, ";h:2181", ";h:2181", ";private:2181", nil},
 		{"behind NAT, seen by itself", self, ";h:2181", ";private:2181", ";private:2181", nil},
 	} {
 		const servers = "h:1:2:participant"
 		cfg := &zab.Configuration{Members: []zab.Member{{ID: test.id, Voter: true, Address: servers + test.stored}}}
 		r := New(Options{Self: self, Table: []zab.Member{{ID: test.id, Voter: true, Address: servers + test.listed}}})
-		r.Configure(cfg, []*zab.Configuration{cfg}, allConnected)
-		r.Announce(test.id, parsed(fmt.Sprintf("server.%d=%s%s", test.id, servers, test.announced)))
-		require.Equal(t, test.want, r.View().Misdirections(cfg, self), test.name)
+		r.SetConfigurations(cfg, []*zab.Configuration{cfg}, allConnected)
+		r.SetAnnouncedAddress(test.id, parsed(fmt.Sprintf("server.%d=%s%s", test.id, servers, test.announced)))
+		require.Equal(t, test.want, r.View().ClientAddressMismatches(cfg, self), test.name)
 	}
 }
 
 func parsed(line string) wire.EnsembleServer {
-	at, _ := addressing.Announced(line)
+	at, _ := addressing.ParseServerLine(line)
 	return at
 }
 
@@ -167,13 +167,13 @@ func TestSecurePortsAreCompleted(t *testing.T) {
 		var cfg *zab.Configuration
 		for _, clients := range []string{cmp.Or(test.earlier, test.stored), test.stored} {
 			cfg = &zab.Configuration{Members: []zab.Member{{ID: 2, Voter: true, Address: servers + clients}}}
-			r.Configure(cfg, []*zab.Configuration{cfg}, allConnected)
+			r.SetConfigurations(cfg, []*zab.Configuration{cfg}, allConnected)
 		}
-		r.Announce(2, parsed("server.2="+servers+test.announced))
+		r.SetAnnouncedAddress(2, parsed("server.2="+servers+test.announced))
 		completed := cfg.Members[0]
-		completed.Address = r.View().Complete(&completed, cfg)
+		completed.Address = r.View().AddressWithClientPorts(&completed, cfg)
 		require.Equal(t, servers+test.want, completed.Address, test.name)
-		require.Equal(t, completed.Address, r.View().Complete(&completed, cfg), "again: "+test.name)
-		require.NotZero(t, parsed(r.View().Reachable(&completed, cfg)).ClientPort, "for commands: "+test.name)
+		require.Equal(t, completed.Address, r.View().AddressWithClientPorts(&completed, cfg), "again: "+test.name)
+		require.NotZero(t, parsed(r.View().ReachableServerLine(&completed, cfg)).ClientPort, "for commands: "+test.name)
 	}
 }

@@ -17,8 +17,8 @@ type roundTrip struct {
 // roundTripMax limits a measurement to 3 seconds. A longer one is an outage, and says nothing about distance.
 const roundTripMax Nanos = 3e9
 
-// Echo returns the time to echo in a heartbeat to a server; 0 if no heartbeat from that server has arrived.
-func (r *Roster) Echo(to zxid.ServerID, now Nanos) Nanos {
+// HeartbeatEcho returns the time to echo in a heartbeat to a server; 0 if no heartbeat from that server has arrived.
+func (r *Roster) HeartbeatEcho(to zxid.ServerID, now Nanos) Nanos {
 	trip := &r.find(to).roundTrip
 	if trip.sent == 0 {
 		return 0
@@ -26,9 +26,9 @@ func (r *Roster) Echo(to zxid.ServerID, now Nanos) Nanos {
 	return trip.sent + now - trip.arrived
 }
 
-// Heartbeat notes the times of a heartbeat. If they measure a round trip, it returns the new mean.
-func (r *Roster) Heartbeat(from zxid.ServerID, sent, echo, arrived Nanos) (mean Nanos, measured bool) {
-	trip := &r.record(from).roundTrip
+// ObserveHeartbeat notes the times of a heartbeat. If they measure a round trip, it returns the new mean.
+func (r *Roster) ObserveHeartbeat(from zxid.ServerID, sent, echo, arrived Nanos) (mean Nanos, measured bool) {
+	trip := &r.findOrAdd(from).roundTrip
 	trip.sent = sent
 	trip.arrived = arrived
 	took := arrived - echo

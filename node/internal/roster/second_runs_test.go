@@ -14,7 +14,7 @@ import (
 // runOf returns the call of server 2 of runningRoster from a host.
 func runOf(cfg *zab.Configuration, host string, boot uint64) *Hello {
 	return &Hello{Server: 2, Incarnation: cfg.Member(2).Incarnation, Cluster: cfg.Cluster, At: parsed("server.2=" + host + ":1:2"),
-		Run: RunNumber(boot, uint64(crc32.ChecksumIEEE([]byte(host)))), Progress: zxid.New(1, 5)}
+		Run: NewRunID(boot, uint64(crc32.ChecksumIEEE([]byte(host)))), Progress: zxid.New(1, 5)}
 }
 
 // answerOf returns the hello of the same run when it is dialled.
@@ -34,14 +34,14 @@ func whileConnected(h *Hello) *Hello {
 func greet(t *testing.T, r *Roster, hellos ...*Hello) {
 	t.Helper()
 	for _, h := range hellos {
-		_, err := r.Greet(h)
+		_, err := r.CheckHello(h)
 		require.NoError(t, err)
 	}
 }
 
 // isBanned reports whether server 2 stops for good after this refusal.
 func isBanned(cfg *zab.Configuration, refusal error) bool {
-	return New(Options{Self: 2}).RefusedAsCopy(cfg.Cluster, refusal)
+	return New(Options{Self: 2}).WasRefusedAsStaleCopy(cfg.Cluster, refusal)
 }
 
 // withHost returns a configuration in which server 2 has moved.
@@ -57,11 +57,11 @@ func TestSecondRunStaysOutOnceItsOriginalHasAnsweredAgain(t *testing.T) {
 		r, cfg := runningRoster()
 		original, second := runOf(cfg, "a2", 1), runOf(cfg, host, 2)
 		greet(t, r, original, answerOf(original, "a2:2"))
-		_, err := r.Greet(whileConnected(second))
-		require.Equal(t, &SecondRunError{Server: 2, Redial: true}, err, host)
+		_, err := r.CheckHello(whileConnected(second))
+		require.Equal(t, &DuplicateProcessError{Server: 2, Redial: true}, err, host)
 		greet(t, r, whileConnected(answerOf(original, "a2:2")))
-		_, err = r.Greet(second) // the original is down by now
-		require.Equal(t, &SecondRunError{Server: 2}, err, host)
+		_, err = r.CheckHello(second) // the original is down by now
+		require.Equal(t, &DuplicateProcessError{Server: 2}, err, host)
 		require.False(t, isBanned(cfg, err), host)
 	}
 }
@@ -81,7 +81,7 @@ func TestNextRunIsNoSecondRun(t *testing.T) {
 			r, cfg := runningRoster()
 			greet(t, r, answerOf(runOf(cfg, "a2", 1), "a2:2"))
 			hellos := next(cfg)
-			_, _ = r.Greet(whileConnected(runOf(cfg, hellos[0].At.Host, 2)))
+			_, _ = r.CheckHello(whileConnected(runOf(cfg, hellos[0].At.Host, 2)))
 			greet(t, r, hellos...)
 		})
 	}
@@ -91,6 +91,6 @@ func TestNextRunIsNoSecondRun(t *testing.T) {
 func TestCopyDoesNotDisplaceARunThatHasOnlyCalled(t *testing.T) {
 	r, cfg := runningRoster()
 	greet(t, r, runOf(cfg, "a2", 1))
-	_, err := r.Greet(whileConnected(runOf(cfg, "staging2", 2)))
-	require.ErrorAs(t, err, new(*SecondRunError))
+	_, err := r.CheckHello(whileConnected(runOf(cfg, "staging2", 2)))
+	require.ErrorAs(t, err, new(*DuplicateProcessError))
 }

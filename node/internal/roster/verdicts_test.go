@@ -29,13 +29,13 @@ func TestSentencesOfTheProtocol(t *testing.T) {
 	r, cfg := runningRoster()
 	require.ErrorContains(t, &OlderCopyError{Server: 1}, older)
 	require.ErrorContains(t, &OlderCopyError{Server: 1, Had: 2, Has: 1}, older)
-	require.True(t, r.RefusedAsCopy(cfg.Cluster, &OlderCopyError{Server: 1}))
+	require.True(t, r.WasRefusedAsStaleCopy(cfg.Cluster, &OlderCopyError{Server: 1}))
 
 	require.ErrorContains(t, &ReplacedError{Server: 1}, replaced)
 	require.True(t, r.RefusedAsReplaced(cfg.Cluster, &ReplacedError{Server: 1}))
 
-	require.False(t, r.RefusedAsCopy(cfg.Cluster, &OlderCopyError{Server: 2}), "this server has refused another one")
-	require.False(t, r.RefusedAsCopy(cfg.Cluster, errors.New(older)), "only the transport reads words")
+	require.False(t, r.WasRefusedAsStaleCopy(cfg.Cluster, &OlderCopyError{Server: 2}), "this server has refused another one")
+	require.False(t, r.WasRefusedAsStaleCopy(cfg.Cluster, errors.New(older)), "only the transport reads words")
 }
 
 // machine is a process that greets server 1 of runningRoster.
@@ -81,7 +81,7 @@ func (m *machine) hello(random uint64) *Hello {
 		Server:      m.server,
 		Incarnation: zab.Incarnation{m.directory},
 		Cluster:     [16]byte{m.cluster},
-		Run:         RunNumber(m.boot, random),
+		Run:         NewRunID(m.boot, random),
 		Progress:    zxid.New(1, m.records),
 		VotesAsOf:   m.votesAsOf,
 		At:          parsed(fmt.Sprintf("server.%d=%s:1:2", m.server, m.claims)),
@@ -129,11 +129,11 @@ func writeSequence(out *strings.Builder, random *rand.Rand) {
 			h.Dialled = true
 			h.Address = machines[i].at + ":2"
 		}
-		verdict, err := r.Greet(h)
+		verdict, err := r.CheckHello(h)
 		fmt.Fprintf(out, "%s %s: %s\n", machines[i].name, action, describeVerdict(verdict, err))
 		if err == nil && !h.Dialled {
 			connected[h.Server] = h.Incarnation
-			r.NoteDurable(h.Server, h.Incarnation, h.Progress)
+			r.NoteDurableProgress(h.Server, h.Incarnation, h.Progress)
 		}
 	}
 }
@@ -143,7 +143,7 @@ func describeVerdict(v Verdict, err error) string {
 	if err != nil {
 		text = strings.TrimSpace(fmt.Sprintf("refused, %.64s", err))
 	}
-	if second, ok := errors.AsType[*SecondRunError](err); ok && second.Redial {
+	if second, ok := errors.AsType[*DuplicateProcessError](err); ok && second.Redial {
 		text += " +redial"
 	}
 	if v.Replace {

@@ -26,7 +26,7 @@ type viewEntry struct {
 func (r *Roster) View() *View {
 	v := &View{servers: make([]viewEntry, 0, len(r.servers))}
 	for id, s := range r.servers {
-		if s.relation != Outsider || r.isPermanent(id) {
+		if s.relation != Outsider || r.survivesDisconnect(id) {
 			v.servers = append(v.servers, viewEntry{id, s.addresses})
 		}
 	}
@@ -42,17 +42,17 @@ func (v *View) find(id zxid.ServerID) *addresses {
 	return &v.servers[i].addresses
 }
 
-// AtAddress reports whether a data directory has answered at the address that the member m has in a configuration. A
+// HasAnsweredAtAddress reports whether a data directory has answered at the address that the member m has in a configuration. A
 // data directory must do so before it gets m's vote. The address in this server's node table is not enough, because a
 // table takes effect only once a quorum has it.
-func (v *View) AtAddress(m *zab.Member, inc zab.Incarnation) bool {
-	return v.find(m.ID).atAddress(m, inc)
+func (v *View) HasAnsweredAtAddress(m *zab.Member, inc zab.Incarnation) bool {
+	return v.find(m.ID).hasAnsweredAtMemberAddress(m, inc)
 }
 
-// Complete returns a member's address with its ports for clients filled in. A zoo.cfg may give the client port only in
-// clientPort, so that only the server itself knows it. Until the server has connected, Complete uses its port in the
+// AddressWithClientPorts returns a member's address with its ports for clients filled in. A zoo.cfg may give the client port only in
+// clientPort, so that only the server itself knows it. Until the server has connected, AddressWithClientPorts uses its port in the
 // committed configuration, which may be nil.
-func (v *View) Complete(m *zab.Member, committed *zab.Configuration) string {
+func (v *View) AddressWithClientPorts(m *zab.Member, committed *zab.Configuration) string {
 	addresses := v.find(m.ID)
 	given := addresses.lineOf(m)
 	if !given.valid {
@@ -99,13 +99,13 @@ func (a *addresses) isListedAsTLSOnly() bool {
 	return a.listed != nil && memberlist.IsTLSOnly(&a.listed.server)
 }
 
-// Reachable returns a member's complete line for commands that look for the server. Commands of every release dial the
+// ReachableServerLine returns a member's complete line for commands that look for the server. Commands of every release dial the
 // client port, so a line with only a secure port gets one: the port from the server's setting clientPort, or else the
 // secure one; see memberlist.WithoutFalsePlainPort.
-func (v *View) Reachable(m *zab.Member, committed *zab.Configuration) string {
+func (v *View) ReachableServerLine(m *zab.Member, committed *zab.Configuration) string {
 	addresses := v.find(m.ID)
 	completed := *m
-	completed.Address = v.Complete(m, committed)
+	completed.Address = v.AddressWithClientPorts(m, committed)
 	line, announced := addresses.lineOf(&completed).server, &addresses.announced.server
 	if !memberlist.IsTLSOnly(&line) {
 		return completed.Line()
@@ -129,15 +129,15 @@ func withClientAddress(line wire.EnsembleServer, source *wire.EnsembleServer) wi
 	return line
 }
 
-// Misdirection is a member that serves clients at another address than the configuration has for it.
-type Misdirection struct {
+// ClientAddressMismatch is a member that serves clients at another address than the configuration has for it.
+type ClientAddressMismatch struct {
 	ID             zxid.ServerID
 	Listed, Actual string
 }
 
-// Misdirections compares the members' addresses for clients with those that the servers were started with. A reconfig
+// ClientAddressMismatches compares the members' addresses for clients with those that the servers were started with. A reconfig
 // changes only the former. The argument 'self' is this server.
-func (v *View) Misdirections(cfg *zab.Configuration, self zxid.ServerID) (found []Misdirection) {
+func (v *View) ClientAddressMismatches(cfg *zab.Configuration, self zxid.ServerID) (found []ClientAddressMismatch) {
 	for i := range cfg.Members {
 		m := &cfg.Members[i]
 		known := v.find(m.ID)
@@ -146,7 +146,7 @@ func (v *View) Misdirections(cfg *zab.Configuration, self zxid.ServerID) (found 
 			continue // unknown, or a move of the whole server, which is reported in other ways
 		}
 		if stored.SecurePort != 0 && announced.SecurePort != 0 && stored.SecurePort != announced.SecurePort {
-			found = append(found, Misdirection{m.ID, memberlist.SecureAddress(&stored), memberlist.SecureAddress(announced)})
+			found = append(found, ClientAddressMismatch{m.ID, memberlist.SecureAddress(&stored), memberlist.SecureAddress(announced)})
 		}
 		if stored.ClientPort == 0 || announced.ClientPort == 0 {
 			continue
@@ -159,7 +159,7 @@ func (v *View) Misdirections(cfg *zab.Configuration, self zxid.ServerID) (found 
 		onlyListensElsewhere := stored.ClientPort == actual.ClientPort && !memberlist.HasOwnClientHost(&stored)
 		confirmed := m.ID != self && known.listed != nil && memberlist.SameClientAddress(&known.listed.server, &actual)
 		if !onlyListensElsewhere || confirmed {
-			found = append(found, Misdirection{m.ID, stored.ClientAddress(), actual.ClientAddress()})
+			found = append(found, ClientAddressMismatch{m.ID, stored.ClientAddress(), actual.ClientAddress()})
 		}
 	}
 	return found

@@ -1,7 +1,7 @@
 // Package serving is the single source of truth for whether a server serves clients, and which ones
 // (design note "One state says whether clients are served").
 //
-// Contract. A Machine has a State and a Shutdown. Only Become and Advance change them. The event loop decides the
+// Contract. A Machine has a State and a Shutdown. Only TransitionTo and AdvanceShutdown change them. The event loop decides the
 // state; any goroutine may read both, or advance the shutdown. Reading takes no lock. The package does not touch
 // connections: the caller that changes the state also closes or wakes them.
 package serving
@@ -47,11 +47,11 @@ var transitions = [...][]State{
 	Mirrored:  {Closed},
 }
 
-// Allows reports whether the given state may follow s directly.
-func (s State) Allows(next State) bool { return slices.Contains(transitions[s], next) }
+// CanTransitionTo reports whether the given state may follow s directly.
+func (s State) CanTransitionTo(next State) bool { return slices.Contains(transitions[s], next) }
 
-// Open reports whether connections may accept requests.
-func (s State) Open() bool { return s != Closed && s != Holding }
+// AcceptsRequests reports whether connections may accept requests.
+func (s State) AcceptsRequests() bool { return s != Closed && s != Holding }
 
 // Shutdown says how far a server's shutdown has come. It only advances, and may skip stages. It is separate from the
 // State, because a server that drains still serves its clients, or keeps them connected through a change of leader
@@ -82,42 +82,42 @@ type Machine struct {
 // State returns the current state.
 func (m *Machine) State() State { return State(m.state.Load()) }
 
-// Shutdown returns the current stage of the shutdown.
-func (m *Machine) Shutdown() Shutdown { return Shutdown(m.shutdown.Load()) }
+// ShutdownStage returns the current stage of the shutdown.
+func (m *Machine) ShutdownStage() Shutdown { return Shutdown(m.shutdown.Load()) }
 
 // Stopping reports whether the shutdown has begun.
-func (m *Machine) Stopping() bool { return m.Shutdown() != Running }
+func (m *Machine) Stopping() bool { return m.ShutdownStage() != Running }
 
-// Become changes the state, which the table of transitions must allow. It does nothing if the server is in that state
+// TransitionTo changes the state, which the table of transitions must allow. It does nothing if the server is in that state
 // already, or has stopped.
-func (m *Machine) Become(next State) {
+func (m *Machine) TransitionTo(next State) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.Shutdown() == Stopped {
+	if m.ShutdownStage() == Stopped {
 		return
 	}
-	m.become(next)
+	m.transitionTo(next)
 }
 
-// become is the only function that changes the state. mu is held.
-func (m *Machine) become(next State) {
+// transitionTo is the only function that changes the state. mu is held.
+func (m *Machine) transitionTo(next State) {
 	current := m.State()
 	if next == current {
 		return
 	}
-	invariant.Hold(current.Allows(next), "the serving state %d cannot follow %d", next, current)
+	invariant.Assert(current.CanTransitionTo(next), "the serving state %d cannot follow %d", next, current)
 	m.state.Store(uint32(next))
 }
 
-// Advance moves the shutdown to a stage, unless it has come that far already.
-func (m *Machine) Advance(stage Shutdown) {
+// AdvanceShutdown moves the shutdown to a stage, unless it has come that far already.
+func (m *Machine) AdvanceShutdown(stage Shutdown) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if stage <= m.Shutdown() {
+	if stage <= m.ShutdownStage() {
 		return
 	}
 	m.shutdown.Store(uint32(stage))
 	if stage == Stopped {
-		m.become(Closed)
+		m.transitionTo(Closed)
 	}
 }

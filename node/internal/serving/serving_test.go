@@ -6,9 +6,9 @@ import "testing"
 func machineIn(s State) *Machine {
 	m := &Machine{}
 	if s == Holding {
-		m.Become(ReadWrite)
+		m.TransitionTo(ReadWrite)
 	}
-	m.Become(s)
+	m.TransitionTo(s)
 	return m
 }
 
@@ -34,7 +34,7 @@ func TestChangesPassThroughClosed(t *testing.T) {
 				want = to
 			}
 			m := machineIn(from)
-			refused := panics(func() { m.Become(to) })
+			refused := panics(func() { m.TransitionTo(to) })
 			if refused == allowed || m.State() != want {
 				t.Errorf("from %d to %d: refused: %t, and the state is %d", from, to, refused, m.State())
 			}
@@ -47,8 +47,8 @@ func TestStoppedServerStaysClosed(t *testing.T) {
 	for from := Closed; from <= Holding; from++ {
 		for to := Closed; to <= Holding; to++ {
 			m := machineIn(from)
-			m.Advance(Stopped)
-			m.Become(to)
+			m.AdvanceShutdown(Stopped)
+			m.TransitionTo(to)
 			if m.State() != Closed {
 				t.Errorf("stopped in state %d, the server is in state %d", from, m.State())
 			}
@@ -58,9 +58,9 @@ func TestStoppedServerStaysClosed(t *testing.T) {
 
 func TestShutdownOnlyAdvances(t *testing.T) {
 	m := machineIn(ReadWrite)
-	m.Advance(Disconnecting)
-	m.Advance(Refusing)
-	if m.Shutdown() != Disconnecting || m.State() != ReadWrite {
-		t.Errorf("the stage is %d and the state %d, want a server that disconnects clients and serves", m.Shutdown(), m.State())
+	m.AdvanceShutdown(Disconnecting)
+	m.AdvanceShutdown(Refusing)
+	if m.ShutdownStage() != Disconnecting || m.State() != ReadWrite {
+		t.Errorf("the stage is %d and the state %d, want a server that disconnects clients and serves", m.ShutdownStage(), m.State())
 	}
 }

@@ -35,68 +35,70 @@ const (
 	keptBytesMax = 3 << 30
 )
 
-// Stretch returns how long a log may become because of long values, on a disk with this much free space. A server keeps
+// MaxLogSize returns how long a log may become because of long values, on a disk with this much free space. A server keeps
 // one such log for each snapshot, so the space is divided by snapshotsKept. It is divided by at least three, so that
 // the replay at a restart stays short.
-func Stretch(freeBytes int64, snapshotsKept int) Log {
+func MaxLogSize(freeBytes int64, snapshotsKept int) LogSize {
 	bytes := min(freeBytes/4, keptBytesMax) / int64(max(snapshotsKept, 3))
-	return Log{Records: bytes / recordBytes, Bytes: bytes}
+	return LogSize{Records: bytes / recordBytes, Bytes: bytes}
 }
 
 // JitterMax is the highest value of State.Jitter.
 const JitterMax = 1000
 
-// Log is an amount of log.
-type Log struct{ Records, Bytes int64 }
+// LogSize is an amount of log.
+type LogSize struct{ Records, Bytes int64 }
 
-func (l Log) reaches(limit Log) bool { return l.Records >= limit.Records || l.Bytes >= limit.Bytes }
+func (l LogSize) reaches(limit LogSize) bool {
+	return l.Records >= limit.Records || l.Bytes >= limit.Bytes
+}
 
-// Tree is the size of a tree.
-type Tree struct{ Nodes, Bytes int64 }
+// TreeSize is the size of a tree.
+type TreeSize struct{ Nodes, Bytes int64 }
 
 // SnapshotBytes estimates the size of the tree's snapshot.
-func (t Tree) SnapshotBytes() int64 { return t.Bytes + t.Nodes*nodeBytes }
+func (t TreeSize) SnapshotBytes() int64 { return t.Bytes + t.Nodes*nodeBytes }
 
 // State is what the rule depends on.
 type State struct {
-	Settings Log
+	Settings LogSize
 	// RecordsChosen is set if an operator has set Settings.Records explicitly. That limit then counts transactions, as
 	// ZooKeeper's snapCount does.
 	RecordsChosen bool
-	Stretch       Log // see the function Stretch; a field is 0 if long values must not raise that limit
+	Stretch       LogSize // see the function Stretch; a field is 0 if long values must not raise that limit
 	// Saved is the tree when the last snapshot began. The rule counts these znodes and not the current ones, because
 	// otherwise a tree that gains a znode with each record would never reach its limit.
-	Saved Tree
+	Saved TreeSize
 	// Current is the tree now. Long values count at once, because they load from the log as fast as from a snapshot.
-	Current Tree
+	Current TreeSize
 	Quiet   bool  // the server has time to spare
 	Jitter  int64 // random for each snapshot, so that servers do not take theirs together
 }
 
-// Due reports whether a snapshot is due after this much log. A multi counts as several records in the first argument,
+// SnapshotDue reports whether a snapshot is due after this much log. A multi counts as several records in the first argument,
 // but as only one transaction in the second.
-func (s *State) Due(replay Log, transactions int64) bool {
+func (s *State) SnapshotDue(replay LogSize, transactions int64) bool {
 	if !s.RecordsChosen {
-		return replay.reaches(s.Limit())
+		return replay.reaches(s.LogSizeLimit())
 	}
 	chosen := *s
 	chosen.Stretch.Records = 0 // the operator may have sized the disk or the restart time by the setting
 	builtIn := *s
 	builtIn.Settings.Records = max(s.Settings.Records, DefaultRecords)
-	return transactions >= chosen.Limit().Records || replay.reaches(builtIn.Limit())
+	return transactions >= chosen.LogSizeLimit().Records || replay.reaches(builtIn.LogSizeLimit())
 }
 
-// Limit returns the amount of log at which a snapshot is due, by either measure.
-func (s *State) Limit() Log {
-	worth := s.worth()
-	return Log{
-		Records: max(s.spread(s.Settings.Records, 2), s.spread(worth.Records, 4)), // like ZooKeeper, spread snapCount over half its value
-		Bytes:   s.spread(max(s.Settings.Bytes, worth.Bytes), 4),
+// LogSizeLimit returns the amount of log at which a snapshot is due, by either measure.
+func (s *State) LogSizeLimit() LogSize {
+	worth := s.minLogWorthSnapshot()
+	return LogSize{
+		Records: max(s.applyJitter(s.Settings.Records, 2), s.applyJitter(worth.Records, 4)), // like ZooKeeper, spread snapCount over half its value
+		Bytes:   s.applyJitter(max(s.Settings.Bytes, worth.Bytes), 4),
 	}
 }
 
-// worth returns how long the log must be before a snapshot of the tree is worth its cost.
-func (s *State) worth() Log {
+// minLogWorthSnapshot returns how long the log must be before a snapshot of the tree is worth its cost.
+func (s *State) minLogWorthSnapshot() LogSize {
 	records := recordsPerNode * s.Saved.Nodes
 	bytes := records*recordBytes + s.Saved.Bytes/2
 	if s.Quiet {
@@ -106,11 +108,11 @@ func (s *State) worth() Log {
 	values := s.Current.Bytes - s.Current.Nodes*recordBytes
 	records = max(records, min(values/valueBytesPerRecord, s.Stretch.Records))
 	bytes = max(bytes, min(values*logPercentOfValues/100, s.Stretch.Bytes))
-	return Log{Records: min(records, RecordsMax), Bytes: min(bytes, BytesMax)}
+	return LogSize{Records: min(records, RecordsMax), Bytes: min(bytes, BytesMax)}
 }
 
-// spread lowers a limit by up to limit/parts, according to Jitter.
-func (s *State) spread(limit, parts int64) int64 {
+// applyJitter lowers a limit by up to limit/parts, according to Jitter.
+func (s *State) applyJitter(limit, parts int64) int64 {
 	early := float64(JitterMax-s.Jitter) / JitterMax
 	return limit - int64(early*float64(limit/parts))
 }

@@ -37,8 +37,8 @@ type Shared struct {
 	applied  atomic.Uint64
 	format3  atomic.Bool
 	serving  serving.Machine
-	baseline window.Baseline
-	disks    diskspace.Limit
+	baseline window.IdleWriteLatency
+	disks    diskspace.TreeLimit
 }
 
 // New returns a Shared with this initial state.
@@ -54,11 +54,11 @@ func (s *Shared) Current() *replica.State { return s.current }
 // Replace replaces the state, for example with a snapshot from the leader. The caller must hold the write lock.
 func (s *Shared) Replace(next *replica.State) {
 	s.current = next
-	s.NoteApplied()
+	s.PublishApplied()
 }
 
-// NoteApplied publishes the last applied zxid and the data format. The caller must hold the write lock.
-func (s *Shared) NoteApplied() {
+// PublishApplied publishes the last applied zxid and the data format. The caller must hold the write lock.
+func (s *Shared) PublishApplied() {
 	if s.current.Tree.Format3() {
 		// Publish the format before the zxid, because a client that has seen this zxid may rely on the format.
 		s.format3.Store(true)
@@ -66,20 +66,20 @@ func (s *Shared) NoteApplied() {
 	s.applied.Store(uint64(s.current.Zxid))
 }
 
-// Format3 returns Tree.Format3 without a lock.
-func (s *Shared) Format3() bool { return s.format3.Load() }
+// UsesFormat3 returns Tree.Format3 without a lock.
+func (s *Shared) UsesFormat3() bool { return s.format3.Load() }
 
 // Applied returns the last applied zxid without a lock.
 func (s *Shared) Applied() zxid.Zxid { return zxid.Zxid(s.applied.Load()) }
 
-// Serving returns the serving state, for the server's own packages.
-func (s *Shared) Serving() *serving.Machine { return &s.serving }
+// ServingState returns the serving state, for the server's own packages.
+func (s *Shared) ServingState() *serving.Machine { return &s.serving }
 
-// Baseline returns how long a write takes on an idle cluster, for the server's own packages.
-func (s *Shared) Baseline() *window.Baseline { return &s.baseline }
+// IdleWriteLatency returns how long a write takes on an idle cluster, for the server's own packages.
+func (s *Shared) IdleWriteLatency() *window.IdleWriteLatency { return &s.baseline }
 
 // DiskLimit returns how large a tree the cluster's disks can carry, for the server's own packages.
-func (s *Shared) DiskLimit() *diskspace.Limit { return &s.disks }
+func (s *Shared) DiskLimit() *diskspace.TreeLimit { return &s.disks }
 
 // Mode returns the current mode.
 func (s *Shared) Mode() Mode {

@@ -10,9 +10,9 @@ import (
 
 // addresses carries out OpAddresses. A connection's address has the port, so it replaces the one that the session has stored.
 func (s *Server) addresses(ctx context.Context, q *peerRequest, others []member) *top.Answer {
-	s.catchUp(ctx, q.Timeout()) // if that fails, only the newest sessions without a connection are missing
+	s.awaitCommitted(ctx, q.Timeout()) // if that fails, only the newest sessions without a connection are missing
 	found := map[uint64]string{}
-	s.read(func(st *replica.State) {
+	s.withStateReadLocked(func(st *replica.State) {
 		for _, id := range q.Sessions {
 			if _, live := st.Tree.Session(id); live {
 				found[id] = st.IdentitiesOf(id).Client().Address

@@ -16,33 +16,33 @@ import (
 // endBatchSize limits the number of sessions that are being ended at the same time.
 const endBatchSize = 1000
 
-// end carries out OpEnd. First it ends the matching sessions that this server knows. Then, unless the target is a
+// endSessionsInCluster carries out OpEnd. First it ends the matching sessions that this server knows. Then, unless the target is a
 // single session that needs no further search, it asks the other servers to do the same, because only a client's own
 // server knows all its identities, and whether it has a local session.
-func (s *Server) end(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
+func (s *Server) endSessionsInCluster(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
 	target, _ := top.ParseTarget(q.Target) // Request.Check has validated it
 	own := s.timeOwnReply(func() *top.Answer {
-		return s.endOwn(ctx, q, func(zxid.ServerID) bool { return true }, top.EndTimeouts*q.Timeout())
+		return s.endOwnSessions(ctx, q, func(zxid.ServerID) bool { return true }, top.EndTimeouts*q.Timeout())
 	})
 	if own.Problem != "" || target.Session != 0 && own.Count > 0 {
-		return sum([]serverReply{own}), nil
+		return sumAnswers([]serverReply{own}), nil
 	}
 	if target.Session != 0 && !tree.IsLocalSession(target.Session) {
 		others = nil
 	}
-	answer := sum(append(s.askAll(ctx, others, q), own))
+	answer := sumAnswers(append(s.askAll(ctx, others, q), own))
 	if answer.Count == 0 && answer.Complete() {
 		return nil, notFound("no session matches %q; 'zabkeeper top' lists the clients", target)
 	}
 	return answer, nil
 }
 
-// endOwn ends the matching sessions that are connected to this server, or that belong to a server that the function
+// endOwnSessions ends the matching sessions that are connected to this server, or that belong to a server that the function
 // 'covers' selects. The result counts the sessions whose end this server has applied.
-func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool, limit time.Duration) *top.Answer {
+func (s *Server) endOwnSessions(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool, limit time.Duration) *top.Answer {
 	target, _ := top.ParseTarget(q.Target) // Request.Check has validated it
 	deadline, answer := time.Now().Add(limit), &top.Answer{}
-	if !s.catchUp(ctx, min(limit, q.Timeout())) {
+	if !s.awaitCommitted(ctx, min(limit, q.Timeout())) {
 		return &top.Answer{Error: "no leader answers it, so it has ended no session"}
 	}
 	answer.Count = s.Clients.EndLocalSessions(target.Matches)
@@ -54,7 +54,7 @@ func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.Se
 	})
 	total := answer.Count + len(sessions)
 	for batch := range slices.Chunk(sessions, endBatchSize) {
-		left := s.endSessions(ctx, batch, identitiesOf(q.Operator), deadline)
+		left := s.closeSessions(ctx, batch, identitiesOf(q.Operator), deadline)
 		answer.Count += len(batch) - left
 		if left > 0 {
 			answer.Error = fmt.Sprintf("the leader has not confirmed the end of %d of %d sessions in time; repeat the command", total-answer.Count, total)
@@ -62,7 +62,7 @@ func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.Se
 		}
 	}
 	if total > 0 {
-		s.logFor(q).Warn().Int("sessions", answer.Count).Msg("an operator ended sessions")
+		s.loggerForRequest(q).Warn().Int("sessions", answer.Count).Msg("an operator ended sessions")
 	}
 	return answer
 }
@@ -71,8 +71,8 @@ func (s *Server) endOwn(ctx context.Context, q *peerRequest, covers func(zxid.Se
 // may have lost the first attempt.
 const resendAfter = time.Second
 
-// endSessions closes sessions, and returns how many are still open at the deadline. It modifies the slice.
-func (s *Server) endSessions(ctx context.Context, sessions []uint64, operator tree.Identities, deadline time.Time) int {
+// closeSessions closes sessions, and returns how many are still open at the deadline. It modifies the slice.
+func (s *Server) closeSessions(ctx context.Context, sessions []uint64, operator tree.Identities, deadline time.Time) int {
 	for len(sessions) > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
 		var framed []byte
 		for _, id := range sessions {
@@ -83,9 +83,9 @@ func (s *Server) endSessions(ctx context.Context, sessions []uint64, operator tr
 				Identities: operator,
 			})
 		}
-		s.Engine.Do(func(r *replica.Replica) { tree.EachFramed(framed, r.Submit) })
+		s.Engine.RunInLoop(func(r *replica.Replica) { tree.EachFramed(framed, r.Submit) })
 		await(ctx, min(resendAfter, time.Until(deadline)), func() bool {
-			s.read(func(st *replica.State) {
+			s.withStateReadLocked(func(st *replica.State) {
 				sessions = slices.DeleteFunc(sessions, func(id uint64) bool { _, live := st.Tree.Session(id); return !live })
 			})
 			return len(sessions) == 0

@@ -11,31 +11,31 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// report builds the Report for the whole cluster. It asks the other members first, because this server must count the
+// buildReport builds the Report for the whole cluster. It asks the other members first, because this server must count the
 // sessions of the members that do not reply.
-func (s *Server) report(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
+func (s *Server) buildReport(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
 	q.Query = q.Query.WithDefaults()
-	if _, err := runSerialized(ctx, q.Timeout(), s.measuring, func() bool { q.Also = s.largest(q.Query); return true }); err != nil {
+	if _, err := runSerialized(ctx, q.Timeout(), s.measuring, func() bool { q.Also = s.largestSubtrees(q.Query); return true }); err != nil {
 		return nil, s.busyError(err)
 	}
 	parts := s.askAll(ctx, others, q)
 	replied := map[zxid.ServerID]bool{}
 	for _, p := range parts {
-		replied[zxid.ServerID(p.Number)] = p.Report != nil
+		replied[zxid.ServerID(p.ID)] = p.Report != nil
 	}
 	covers := func(id zxid.ServerID) bool { return !replied[id] }
 	own := s.timeOwnReply(func() *top.Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*overfetch) })
 	parts = append(parts, own)
-	candidates := s.addUp(q, parts, own.Problem == "", min(q.Query.Limit*overfetch, recountRowsMax))
+	candidates := s.mergeReplies(q, parts, own.Problem == "", min(q.Query.Limit*overfetch, recountRowsMax))
 	for _, row := range slices.Concat(candidates.Clients, candidates.Addresses, candidates.Subtrees) {
 		q.Recount = append(q.Recount, idOf(keyOf(&row)))
 	}
 	s.recount(ctx, q, candidates, parts, others, covers)
-	r := s.addUp(q, parts, parts[len(parts)-1].Problem == "", q.Query.Limit)
+	r := s.mergeReplies(q, parts, parts[len(parts)-1].Problem == "", q.Query.Limit)
 	for i, p := range parts {
 		if p.Report != nil {
 			r.PauseMs = max(r.PauseMs, p.Report.PauseMs)
-			addSlowed(r, p.Report.Slowed)
+			addThrottledClients(r, p.Report.Slowed)
 			round(&p.Report.Total)
 			parts[i].Usage = &p.Report.Total
 		}
@@ -44,10 +44,10 @@ func (s *Server) report(ctx context.Context, q *peerRequest, others []member) (*
 	return &top.Answer{Servers: r.Servers, Report: r}, nil
 }
 
-// addUp returns the sums over all servers, with at most this many rows in each table, not counting the query's path.
+// mergeReplies returns the sums over all servers, with at most this many rows in each table, not counting the query's path.
 // After a recount, it leaves out the other rows. A server that is too busy to count its clients must not read the sizes.
-func (s *Server) addUp(q *peerRequest, parts []serverReply, withSizes bool, limit int) *top.Report {
-	r := &top.Report{Slowed: []top.Slowed{}}
+func (s *Server) mergeReplies(q *peerRequest, parts []serverReply, withSizes bool, limit int) *top.Report {
+	r := &top.Report{Slowed: []top.ThrottledClient{}}
 	sessions, addresses, subtrees := table{}, table{}, table{}
 	for _, p := range parts {
 		if p.Report != nil {
@@ -59,11 +59,11 @@ func (s *Server) addUp(q *peerRequest, parts []serverReply, withSizes bool, limi
 	}
 	subtrees.add(&top.Row{Path: q.Query.Path})
 	if withSizes {
-		s.addSizes(q, subtrees, &r.Total)
+		s.addSubtreeSizes(q, subtrees, &r.Total)
 	}
 	recounted := newRowSet(q.Recount)
 	for _, t := range []table{sessions, addresses, subtrees} {
-		maps.DeleteFunc(t, func(key string, _ *top.Row) bool { return !recounted.admits(key) })
+		maps.DeleteFunc(t, func(key string, _ *top.Row) bool { return !recounted.contains(key) })
 	}
 	root := subtrees[q.Query.Path]
 	delete(subtrees, root.Path)
@@ -80,9 +80,9 @@ func (s *Server) addUp(q *peerRequest, parts []serverReply, withSizes bool, limi
 // largestMax limits the large subtrees that a report includes regardless of their depth.
 const largestMax = 20
 
-// largest returns the paths of the largest subtrees.
-func (s *Server) largest(q top.Query) (paths []string) {
-	s.read(func(st *replica.State) {
+// largestSubtrees returns the paths of the largest subtrees.
+func (s *Server) largestSubtrees(q top.Query) (paths []string) {
+	s.withStateReadLocked(func(st *replica.State) {
 		for _, sub := range st.Tree.LargestBelow(q.Path, min(q.Limit, largestMax)) {
 			path := sub.Path
 			if len(path) > top.PathBytesMax {
@@ -96,9 +96,9 @@ func (s *Server) largest(q top.Query) (paths []string) {
 	return paths
 }
 
-// addSizes adds the number of znodes and the size of each subtree. It reads them from this server's tree alone, because
+// addSubtreeSizes adds the number of znodes and the size of each subtree. It reads them from this server's tree alone, because
 // all servers have the same tree.
-func (s *Server) addSizes(q *peerRequest, subtrees table, total *top.Usage) {
+func (s *Server) addSubtreeSizes(q *peerRequest, subtrees table, total *top.Usage) {
 	for _, path := range q.Also {
 		for depth := 0; path != "" && path != q.Query.Path; depth, path = depth+1, wire.Parent(path) {
 			if depth == 0 || depthBelow(path, q.Query.Path) <= q.Query.Depth {
@@ -106,7 +106,7 @@ func (s *Server) addSizes(q *peerRequest, subtrees table, total *top.Usage) {
 			}
 		}
 	}
-	s.read(func(st *replica.State) {
+	s.withStateReadLocked(func(st *replica.State) {
 		for path, r := range subtrees {
 			size, _ := st.Tree.Subtree(path)
 			r.Znodes, r.Stored = float64(size.Nodes), float64(size.Bytes)
@@ -134,19 +134,19 @@ func (s *Server) measureWithin(ctx context.Context, q *peerRequest, covers func(
 // Answer holds an error.
 func (m *measurement) answer(s *Server, limit int) *top.Answer {
 	if m == nil {
-		return tooBusyToCount()
+		return busyAnswer()
 	}
 	r, isPartial := m.report(limit)
-	r.Slowed = s.slowed()
+	r.Slowed = s.throttledClients()
 	return &top.Answer{Report: r, Partial: isPartial}
 }
 
-func tooBusyToCount() *top.Answer { return &top.Answer{Error: "too busy to count its clients in time"} }
+func busyAnswer() *top.Answer { return &top.Answer{Error: "too busy to count its clients in time"} }
 
-// addSlowed adds one server's throttled clients to a report.
-func addSlowed(r *top.Report, list []top.Slowed) {
+// addThrottledClients adds one server's throttled clients to a report.
+func addThrottledClients(r *top.Report, list []top.ThrottledClient) {
 	for _, slowed := range list {
-		if i := slices.IndexFunc(r.Slowed, func(s top.Slowed) bool { return s.Target == slowed.Target && s.Rate == slowed.Rate }); i >= 0 {
+		if i := slices.IndexFunc(r.Slowed, func(s top.ThrottledClient) bool { return s.Target == slowed.Target && s.Rate == slowed.Rate }); i >= 0 {
 			r.Slowed[i].Servers = slices.Sorted(slices.Values(append(r.Slowed[i].Servers, slowed.Servers...)))
 		} else {
 			r.Slowed = append(r.Slowed, slowed)

@@ -52,12 +52,12 @@ func (s *Server) measure(q *peerRequest, covers func(zxid.ServerID) bool) *measu
 		subtrees:   table{},
 		active:     map[uint64]*top.Row{},
 	}
-	m.traffic()
-	s.eachSession(covers, m.session)
+	m.addTraffic()
+	s.eachSession(covers, m.measureSession)
 	for id, r := range m.active { // these sessions have ended or moved to another server
 		m.addSession(id, r, r.Address)
 	}
-	s.read(func(st *replica.State) {
+	s.withStateReadLocked(func(st *replica.State) {
 		s.State.Watches.Lock()
 		defer s.State.Watches.Unlock()
 		for path, watches := range st.Watches.SampleWatches(samplesMax) {
@@ -67,7 +67,7 @@ func (s *Server) measure(q *peerRequest, covers func(zxid.ServerID) bool) *measu
 	return m
 }
 
-func (m *measurement) traffic() {
+func (m *measurement) addTraffic() {
 	for _, a := range m.s.Clients.Activity() {
 		if m.query.Path != "/" && !zpath.Within(a.Path, m.query.Path) {
 			continue
@@ -93,8 +93,8 @@ func shareOf(subtree string, u *top.Usage, counted int) *top.Usage {
 	return u
 }
 
-// session adds one session to the measurement. The caller holds the read lock of the replicated state.
-func (m *measurement) session(st *replica.State, sess *session) {
+// measureSession adds one session to the measurement. The caller holds the read lock of the replicated state.
+func (m *measurement) measureSession(st *replica.State, sess *session) {
 	r := m.active[sess.id]
 	if r == nil {
 		r = &top.Row{}
@@ -104,12 +104,12 @@ func (m *measurement) session(st *replica.State, sess *session) {
 	znodes := st.Tree.EphemeralBytesOf(sess.id)
 	if sess.conn != nil {
 		m.s.State.Watches.Lock()
-		count, bytes := st.Watches.Of(sess.conn.Watcher())
+		count, bytes := st.Watches.Of(sess.conn.WatcherID())
 		m.s.State.Watches.Unlock()
 		r.Watches, r.Stored = float64(count), float64(bytes+sess.conn.Bytes())
 		// Also consider how much the connection has added to the tree. Limit that to the size of the tree, because
 		// other clients may have deleted those znodes since.
-		znodes = max(znodes, min(sess.conn.Grown(), st.Tree.Bytes()))
+		znodes = max(znodes, min(sess.conn.BytesAddedToTree(), st.Tree.Bytes()))
 	}
 	r.Stored += float64(tree.SessionBytes + znodes)
 	if count := st.Tree.EphemeralsOf(sess.id); count > 0 {
@@ -133,7 +133,7 @@ func (m *measurement) addSession(id uint64, r *top.Row, address string) {
 }
 
 func (m *measurement) addClient(t table, r *top.Row, maxRows int) {
-	if !m.only.admits(keyOf(r)) {
+	if !m.only.contains(keyOf(r)) {
 		return
 	}
 	t.add(r)
@@ -174,7 +174,7 @@ func (m *measurement) addSubtree(path string, u *top.Usage) {
 		addUsage(&r.Usage, u)
 	case len(m.subtrees) >= pathsMax:
 		m.hasDropped = true
-	case m.only.admits(path):
+	case m.only.contains(path):
 		m.subtrees.add(&top.Row{Path: strings.Clone(path), Usage: *u})
 	}
 }
@@ -248,14 +248,14 @@ func (s *Server) eachSession(covers func(zxid.ServerID) bool, visit func(*replic
 				batch = append(batch, session{id: id, server: s.ID, client: c.Client(), conn: c, remote: remote})
 			}
 		}
-		s.read(func(st *replica.State) {
+		s.withStateReadLocked(func(st *replica.State) {
 			for i := range batch {
 				visit(st, &batch[i])
 			}
 		})
 	}
 	for last, more := uint64(0), true; more; {
-		s.read(func(st *replica.State) {
+		s.withStateReadLocked(func(st *replica.State) {
 			left := sessionsAtOnce
 			for stored := range st.Tree.SessionsAfter(last) {
 				last = stored.ID

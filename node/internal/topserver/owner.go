@@ -9,16 +9,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// owner finds the client of a session or of an ephemeral znode.
-func (s *Server) owner(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
+// findSessionOwner finds the client of a session or of an ephemeral znode.
+func (s *Server) findSessionOwner(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
 	stale := ""
-	if !s.catchUp(ctx, q.Timeout()) {
+	if !s.awaitCommitted(ctx, q.Timeout()) {
 		stale = fmt.Sprintf("; server %d may be out of date, because no leader answers it", s.ID)
 	}
 	id, err := top.ParseSession(q.Target)
 	if err != nil {
 		exists := false
-		s.read(func(st *replica.State) { id, exists = st.Tree.EphemeralOwner(q.Target) })
+		s.withStateReadLocked(func(st *replica.State) { id, exists = st.Tree.EphemeralOwner(q.Target) })
 		switch {
 		case !exists:
 			return nil, notFound("the znode %q does not exist; 'zabkeeper history --path' shows who removed it%s", q.Target, stale)
@@ -28,7 +28,7 @@ func (s *Server) owner(ctx context.Context, q *peerRequest, others []member) (*t
 		}
 	}
 	q.Target = sessionText(id)
-	owner := s.describe(id)
+	owner := s.describeSession(id)
 	if owner != nil && owner.Address != "" { // only the session's own server can know more
 		others = slices.DeleteFunc(others, func(m member) bool { return uint32(m.id) != owner.Server })
 	}
@@ -42,8 +42,8 @@ func (s *Server) owner(ctx context.Context, q *peerRequest, others []member) (*t
 		return nil, notFound("there is no session %s; 'zabkeeper history --session' shows how it ended%s", q.Target, stale)
 	}
 	for _, p := range parts {
-		if p.Number == owner.Server && p.Problem != "" {
-			owner.Problem = fmt.Sprintf("server %d: %s", p.Number, p.Problem)
+		if p.ID == owner.Server && p.Problem != "" {
+			owner.Problem = fmt.Sprintf("server %d: %s", p.ID, p.Problem)
 		}
 	}
 	if owner.Problem == "" && stale != "" {
@@ -55,9 +55,9 @@ func (s *Server) owner(ctx context.Context, q *peerRequest, others []member) (*t
 // ownerIdentitiesMax limits the identities of an Owner.
 const ownerIdentitiesMax = 20
 
-// describe returns what this server knows about a session, or nil.
-func (s *Server) describe(id uint64) (owner *top.Owner) {
-	s.read(func(st *replica.State) {
+// describeSession returns what this server knows about a session, or nil.
+func (s *Server) describeSession(id uint64) (owner *top.Owner) {
+	s.withStateReadLocked(func(st *replica.State) {
 		if stored, live := st.Tree.Session(id); live {
 			c := st.IdentitiesOf(id).Client()
 			owner = &top.Owner{

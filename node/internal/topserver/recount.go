@@ -34,12 +34,12 @@ func newRowSet(ids []uint64) rowSet {
 	return set
 }
 
-func (set rowSet) admits(key string) bool { return len(set) == 0 || set[idOf(key)] }
+func (set rowSet) contains(key string) bool { return len(set) == 0 || set[idOf(key)] }
 
-// recounted returns the answer to a recount of these rows. If m is nil, the Answer holds an error.
-func (m *measurement) recounted(ids []uint64) *top.Answer {
+// recountAnswer returns the answer to a recount of these rows. If m is nil, the HandlePeerRequest holds an error.
+func (m *measurement) recountAnswer(ids []uint64) *top.Answer {
 	if m == nil {
-		return tooBusyToCount()
+		return busyAnswer()
 	}
 	counts := make([][len(top.Columns)]float64, len(ids))
 	for _, r := range slices.Concat(m.sessions.rows(), m.addresses.rows(), m.subtrees.rows()) {
@@ -59,15 +59,15 @@ func (s *Server) recount(ctx context.Context, q *peerRequest, candidates *top.Re
 	covers func(zxid.ServerID) bool,
 ) {
 	partOf := func(number uint32) *serverReply {
-		return &parts[slices.IndexFunc(parts, func(p serverReply) bool { return p.Number == number })]
+		return &parts[slices.IndexFunc(parts, func(p serverReply) bool { return p.ID == number })]
 	}
 	isWhole := func(m member) bool { return !partOf(uint32(m.id)).isPartial() }
 	replies := s.askAll(ctx, slices.DeleteFunc(slices.Clone(others), isWhole), q)
 	if !isWhole(member{id: s.ID}) {
-		replies = append(replies, s.timeOwnReply(func() *top.Answer { return s.measureWithin(ctx, q, covers).recounted(q.Recount) }))
+		replies = append(replies, s.timeOwnReply(func() *top.Answer { return s.measureWithin(ctx, q, covers).recountAnswer(q.Recount) }))
 	}
 	for _, reply := range replies {
-		p := partOf(reply.Number)
+		p := partOf(reply.ID)
 		p.TookMs += reply.TookMs
 		p.Report.PauseMs *= 2
 		if len(reply.Recounted) != len(q.Recount) {

@@ -30,7 +30,7 @@ type Options struct {
 	Engine  *engine.Engine
 	State   *state.Shared
 	Clients *clients.Service
-	// Ask is peer.Transport.Ask.
+	// Ask is peer.Transport.Request.
 	Ask func(ctx context.Context, to zxid.ServerID, question []byte) ([]byte, error)
 	// Command carries out an operator's command for a client.
 	Command func(c *clients.Conn, line string) string
@@ -62,22 +62,22 @@ type peerRequest struct {
 	Nonce    string      `json:"nonce,omitempty"`  // for OpSettings; see inforce.Seal
 }
 
-// Operate handles the text that a client has sent after Command, and returns the reply. ctx ends when the server stops.
-func (s *Server) Operate(ctx context.Context, c *clients.Conn, line string) string {
-	a, err := s.operate(ctx, c, line)
+// HandleAdminRequest handles the text that a client has sent after Command, and returns the reply. ctx ends when the server stops.
+func (s *Server) HandleAdminRequest(ctx context.Context, c *clients.Conn, line string) string {
+	a, err := s.handleAdminRequest(ctx, c, line)
 	if err != nil {
-		a = top.Failure(err)
+		a = top.ErrorAnswer(err)
 	}
 	text, _ := json.Marshal(a) // cannot fail, because all its numbers are finite
 	return string(text) + "\n"
 }
 
-func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*top.Answer, error) {
+func (s *Server) handleAdminRequest(ctx context.Context, c *clients.Conn, line string) (*top.Answer, error) {
 	var q peerRequest
 	malformed := json.Unmarshal([]byte(line), &q.Request)
 	login := cmp.Or(q.Login, &top.Login{})
-	if err := c.Operator(login.Scheme, []byte(login.Credentials), q.Quiet); err != nil {
-		return nil, notOperator(q.Op, c, err)
+	if err := c.LogInAsAdmin(login.Scheme, []byte(login.Credentials), q.Quiet); err != nil {
+		return nil, notAdminError(q.Op, c, err)
 	}
 	if malformed != nil {
 		return nil, errors.New("the request is not valid JSON")
@@ -97,7 +97,7 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*to
 	q.Login = nil // secrets stay on this server
 	q.Token = ""
 	q.Operator = c.Client()
-	others, err := s.others(ctx, q.Timeout())
+	others, err := s.otherMembers(ctx, q.Timeout())
 	if err != nil {
 		return nil, s.busyError(err)
 	}
@@ -106,21 +106,21 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*to
 	case top.OpToken:
 		secret, q.Digest = newToken()
 	case top.OpReport:
-		return s.report(ctx, &q, others)
+		return s.buildReport(ctx, &q, others)
 	case top.OpOwner:
-		return s.owner(ctx, &q, others)
+		return s.findSessionOwner(ctx, &q, others)
 	case top.OpAddresses:
 		return s.addresses(ctx, &q, others), nil
 	case top.OpEnd:
-		return s.end(ctx, &q, others)
+		return s.endSessionsInCluster(ctx, &q, others)
 	case top.OpTrace:
 		return s.trace(ctx, &q, others), nil
 	case top.OpSettings:
 		return s.compareSettings(ctx, &q, others), nil
 	default:
 	}
-	own := s.timeOwnReply(func() *top.Answer { return s.doOwnPart(ctx, &q) })
-	a := sum(append(s.askAll(ctx, others, &q), own))
+	own := s.timeOwnReply(func() *top.Answer { return s.executeLocally(ctx, &q) })
+	a := sumAnswers(append(s.askAll(ctx, others, &q), own))
 	a.Token = secret
 	if q.Op == top.OpRelease && a.Count == 0 && a.Complete() {
 		return nil, notFound("%q is not slowed; 'zabkeeper top' lists what is", q.Target)
@@ -128,29 +128,29 @@ func (s *Server) operate(ctx context.Context, c *clients.Conn, line string) (*to
 	return a, nil
 }
 
-// notOperator returns the refusal for a client without admin rights.
-func notOperator(op top.Op, c *clients.Conn, cause error) error {
+// notAdminError returns the refusal for a client without admin rights.
+func notAdminError(op top.Op, c *clients.Conn, cause error) error {
 	switch op {
 	case top.OpTrace:
-		return top.Refused("only operators may trace the servers: "+cause.Error(), top.ErrNotOperator)
+		return top.NewRefusedError("only operators may trace the servers: "+cause.Error(), top.ErrNotOperator)
 	case top.OpSettings:
-		return top.Refused("only operators may see the settings: "+cause.Error(), top.ErrNotOperator)
+		return top.NewRefusedError("only operators may see the settings: "+cause.Error(), top.ErrNotOperator)
 	case top.OpCommand: // with the address, because NAT may have changed it
-		return top.Refused(fmt.Sprintf("this client at %s has no admin rights: %v", c.Client().Address, cause), top.ErrNotOperator)
+		return top.NewRefusedError(fmt.Sprintf("this client at %s has no admin rights: %v", c.Client().Address, cause), top.ErrNotOperator)
 	default:
 		return fmt.Errorf("%w: %w", top.ErrNotOperator, cause)
 	}
 }
 
 func (s *Server) busyError(err error) error {
-	return fmt.Errorf("server %d is too busy to answer (%s); ask another one, or raise the timeout", s.ID, problem(err))
+	return fmt.Errorf("server %d is too busy to answer (%s); ask another one, or raise the timeout", s.ID, errorText(err))
 }
 
-// Answer takes an encoded peerRequest from another server, and returns the encoded result, as peer.Options.Answer
+// HandlePeerRequest takes an encoded peerRequest from another server, and returns the encoded result, as peer.Options.Answer
 // requires. It refuses a server that is not a member, because non-members can connect to server_port too.
-func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []byte {
+func (s *Server) HandlePeerRequest(ctx context.Context, from zxid.ServerID, text []byte) []byte {
 	var q peerRequest
-	others, err := s.others(ctx, top.TimeoutMax)
+	others, err := s.otherMembers(ctx, top.TimeoutMax)
 	if err == nil && !slices.ContainsFunc(others, func(m member) bool { return m.id == from }) {
 		err = fmt.Errorf("answers only members, and server %d is none; ask a member", from)
 	}
@@ -161,18 +161,18 @@ func (s *Server) Answer(ctx context.Context, from zxid.ServerID, text []byte) []
 		err = q.Check()
 	}
 	if err != nil {
-		return encode(top.Failure(err))
+		return encode(top.ErrorAnswer(err))
 	}
 	if q.Op == top.OpTrace {
 		return s.answerTrace(q.Trace)
 	}
 	if q.Op != top.OpReport {
-		return encode(s.withRole(s.doOwnPart(ctx, &q)))
+		return encode(s.withRole(s.executeLocally(ctx, &q)))
 	}
 	q.Query = q.Query.WithDefaults()
 	m := s.measureWithin(ctx, &q, s.isSelf)
 	if len(q.Recount) > 0 {
-		return encode(m.recounted(q.Recount))
+		return encode(m.recountAnswer(q.Recount))
 	}
 	for limit := q.Query.Limit * overfetch; ; limit /= 2 {
 		if answer := encode(s.withRole(m.answer(s, limit))); len(answer) <= peer.LetterBytesMax || limit <= 1 {
@@ -186,27 +186,27 @@ func (s *Server) isSelf(id zxid.ServerID) bool { return id == s.ID }
 // quotasMax limits the paths in a server's answer to OpQuotas.
 const quotasMax = 10
 
-// doOwnPart does this server's part of any request other than a report or a trace.
-func (s *Server) doOwnPart(ctx context.Context, q *peerRequest) *top.Answer {
+// executeLocally does this server's part of any request other than a report or a trace.
+func (s *Server) executeLocally(ctx context.Context, q *peerRequest) *top.Answer {
 	switch q.Op {
 	case top.OpOwner:
 		id, _ := top.ParseSession(q.Target) // on an error, id is 0, which matches no session
-		return &top.Answer{Owner: s.describe(id)}
+		return &top.Answer{Owner: s.describeSession(id)}
 	case top.OpAddresses:
 		return s.connectedAddresses(q)
 	case top.OpQuotas:
-		paths := s.Clients.RefusingQuotas()
+		paths := s.Clients.RecentlyExceededQuotas()
 		return &top.Answer{OwnQuotas: paths[:min(len(paths), quotasMax)]}
 	case top.OpEnd:
-		return s.endOwn(ctx, q, s.isSelf, q.Timeout()*3/4)
+		return s.endOwnSessions(ctx, q, s.isSelf, q.Timeout()*3/4)
 	case top.OpSlow, top.OpRelease:
-		return s.slow(q)
+		return s.throttleClients(q)
 	case top.OpToken:
 		return s.acceptToken(q)
 	case top.OpSettings:
-		return s.sealedSettings(q)
+		return s.hashedSettings(q)
 	default:
-		return &top.Answer{Report: &top.Report{Slowed: s.slowed()}}
+		return &top.Answer{Report: &top.Report{Slowed: s.throttledClients()}}
 	}
 }
 
@@ -235,10 +235,10 @@ type member struct {
 	roundTrip time.Duration
 }
 
-func (s *Server) others(ctx context.Context, timeout time.Duration) ([]member, error) {
+func (s *Server) otherMembers(ctx context.Context, timeout time.Duration) ([]member, error) {
 	return runSerialized(ctx, timeout, s.waitingForLoop, func() []member {
 		found := make(chan []member, 1)
-		s.Engine.Do(func(r *replica.Replica) {
+		s.Engine.RunInLoop(func(r *replica.Replica) {
 			var list []member
 			if cfg := r.Core().Configuration(); cfg != nil {
 				for _, m := range cfg.Members {
@@ -281,8 +281,8 @@ func runSerialized[T any](ctx context.Context, timeout time.Duration, semaphore 
 	}
 }
 
-// read calls f with the state locked for reading.
-func (s *Server) read(f func(*replica.State)) {
+// withStateReadLocked calls f with the state locked for reading.
+func (s *Server) withStateReadLocked(f func(*replica.State)) {
 	s.State.RLock()
 	defer s.State.RUnlock()
 	f(s.State.Current())
@@ -295,12 +295,12 @@ type serverReply struct {
 }
 
 func (s *Server) withRole(a *top.Answer) *top.Answer {
-	a.Servers = []top.ServerState{{Number: uint32(s.ID), Role: s.Engine.Role().Mode}}
+	a.Servers = []top.ServerState{{ID: uint32(s.ID), Role: s.Engine.Role().Mode}}
 	return a
 }
 
 func newServerReply(id zxid.ServerID, began time.Time, a *top.Answer) serverReply {
-	p := serverReply{top.ServerState{Number: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error, Quotas: a.OwnQuotas}, *a}
+	p := serverReply{top.ServerState{ID: uint32(id), TookMs: time.Since(began).Milliseconds(), Problem: a.Error, Quotas: a.OwnQuotas}, *a}
 	if len(a.Servers) > 0 {
 		p.Role = a.Servers[0].Role
 	}
@@ -327,7 +327,7 @@ func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) [
 				err = decode(payload, a)
 			}
 			if err != nil {
-				a = &top.Answer{Error: problem(err)}
+				a = &top.Answer{Error: errorText(err)}
 			}
 			parts[i] = newServerReply(m.id, began, a)
 		})
@@ -336,7 +336,7 @@ func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) [
 	return parts
 }
 
-func problem(err error) string {
+func errorText(err error) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return "no answer in time"
@@ -350,11 +350,11 @@ func statesOf(parts []serverReply) (states []top.ServerState) {
 	for _, p := range parts {
 		states = append(states, p.ServerState)
 	}
-	slices.SortFunc(states, func(a, b top.ServerState) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortFunc(states, func(a, b top.ServerState) int { return cmp.Compare(a.ID, b.ID) })
 	return states
 }
 
-func sum(parts []serverReply) *top.Answer {
+func sumAnswers(parts []serverReply) *top.Answer {
 	a := &top.Answer{Servers: statesOf(parts)}
 	for _, p := range parts {
 		a.Count += p.Count
@@ -375,14 +375,14 @@ func await(ctx context.Context, timeout time.Duration, done func() bool) bool {
 	return true
 }
 
-// catchUp waits until this server has applied everything that was committed before the call. It returns false if the
+// awaitCommitted waits until this server has applied everything that was committed before the call. It returns false if the
 // server has no leader, or after the timeout.
-func (s *Server) catchUp(ctx context.Context, timeout time.Duration) bool {
+func (s *Server) awaitCommitted(ctx context.Context, timeout time.Duration) bool {
 	return s.Engine.Role().Leader != 0 && await(ctx, timeout, s.Clients.Sync())
 }
 
 func notFound(format string, args ...any) error {
-	return top.Refused(fmt.Sprintf(format, args...), top.ErrNotFound)
+	return top.NewRefusedError(fmt.Sprintf(format, args...), top.ErrNotFound)
 }
 
 func sessionText(id uint64) string { return top.Target{Session: id}.String() }

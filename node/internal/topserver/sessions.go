@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Number implements top.Sessions.
-func (s *Server) Number() uint32 { return uint32(s.ID) }
+// ServerID implements top.Sessions.
+func (s *Server) ServerID() uint32 { return uint32(s.ID) }
 
 // Sessions implements top.Sessions.
 func (s *Server) Sessions() (all []top.Session) {
@@ -30,7 +30,7 @@ func (s *Server) Sessions() (all []top.Session) {
 			info := c.Info()
 			one.Connection, one.TimeoutMs, one.SinceMs, one.Requests = c.ID(), info.TimeoutMs, info.OpenedMs, info.Received
 			s.State.Watches.Lock()
-			one.Watches, _ = st.Watches.Of(c.Watcher())
+			one.Watches, _ = st.Watches.Of(c.WatcherID())
 			s.State.Watches.Unlock()
 		}
 		all = append(all, one)
@@ -41,7 +41,7 @@ func (s *Server) Sessions() (all []top.Session) {
 // Paths implements top.Sessions.
 func (s *Server) Paths(sess *top.Session, limit int) (ephemerals, watches []top.Path) {
 	var paths []string
-	s.read(func(st *replica.State) { paths = st.Tree.Ephemerals(sess.ID) })
+	s.withStateReadLocked(func(st *replica.State) { paths = st.Tree.Ephemerals(sess.ID) })
 	for _, path := range paths[:min(len(paths), limit)] {
 		ephemerals = append(ephemerals, top.Path{Path: path})
 	}
@@ -68,7 +68,7 @@ func (s *Server) Paths(sess *top.Session, limit int) (ephemerals, watches []top.
 func (s *Server) VisibleTo(session uint64) func(path string) bool {
 	for _, c := range s.Clients.Connections() {
 		if id, _ := c.Session(); id == session && id != 0 {
-			return c.Sees()
+			return c.PathVisibility()
 		}
 	}
 	return func(string) bool { return false }

@@ -11,18 +11,18 @@ import (
 // compareSettings carries out OpSettings. The members' hashes end here: the answer has only the result of the comparison.
 func (s *Server) compareSettings(ctx context.Context, q *peerRequest, others []member) *top.Answer {
 	q.Nonce = rand.Text()
-	parts := append(s.askAll(ctx, others, q), s.timeOwnReply(func() *top.Answer { return s.sealedSettings(q) }))
+	parts := append(s.askAll(ctx, others, q), s.timeOwnReply(func() *top.Answer { return s.hashedSettings(q) }))
 	servers := map[uint32][]inforce.Setting{}
 	for _, p := range parts {
 		if p.Problem == "" {
-			servers[p.Number] = p.Sealed
+			servers[p.ID] = p.Sealed
 		}
 	}
 	return &top.Answer{Servers: statesOf(parts), Settings: inforce.Compare(servers)}
 }
 
-// sealedSettings is this server's part of OpSettings.
-func (s *Server) sealedSettings(q *peerRequest) *top.Answer {
+// hashedSettings is this server's part of OpSettings.
+func (s *Server) hashedSettings(q *peerRequest) *top.Answer {
 	if s.InForce == nil {
 		return &top.Answer{Error: "it runs inside a program, and has no file of settings"}
 	}

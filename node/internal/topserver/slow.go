@@ -14,22 +14,22 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// slow starts or stops throttling the matching clients of this server.
-func (s *Server) slow(q *peerRequest) *top.Answer {
+// throttleClients starts or stops throttling the matching clients of this server.
+func (s *Server) throttleClients(q *peerRequest) *top.Answer {
 	target, _ := top.ParseTarget(q.Target) // Request.Check has validated it
 	if q.Op == top.OpRelease {
-		if !s.Clients.Release(target.String()) {
+		if !s.Clients.RemoveSlowdown(target.String()) {
 			return &top.Answer{}
 		}
-		s.logFor(q).Warn().Msg("an operator released clients that were slowed")
+		s.loggerForRequest(q).Warn().Msg("an operator released clients that were slowed")
 		return &top.Answer{Count: 1}
 	}
 	left := time.Duration(q.ForMs) * time.Millisecond
 	matches := func(c tree.Client) bool { return target.Matches(0, c) }
-	if err := s.Clients.Slow(clients.Slowdown{Name: target.String(), Matches: matches, Rate: q.Rate, Left: left}); err != nil {
-		return top.Failure(err)
+	if err := s.Clients.AddSlowdown(clients.Slowdown{Name: target.String(), Matches: matches, Rate: q.Rate, Left: left}); err != nil {
+		return top.ErrorAnswer(err)
 	}
-	s.logFor(q).Warn().Float64("requests_per_second", q.Rate).Stringer("for", left).Msg("an operator slowed clients")
+	s.loggerForRequest(q).Warn().Float64("requests_per_second", q.Rate).Stringer("for", left).Msg("an operator slowed clients")
 	a := &top.Answer{}
 	for _, c := range s.Clients.Connections() {
 		if id, _ := c.Session(); id != 0 && matches(c.Client()) {
@@ -39,15 +39,15 @@ func (s *Server) slow(q *peerRequest) *top.Answer {
 	return a
 }
 
-// logFor returns a logger that names a command's target and its operator.
-func (s *Server) logFor(q *peerRequest) *zerolog.Logger {
+// loggerForRequest returns a logger that names a command's target and its operator.
+func (s *Server) loggerForRequest(q *peerRequest) *zerolog.Logger {
 	target, _ := top.ParseTarget(q.Target) // Request.Check has validated it
-	log := s.logOperator(q).With().Str("target", wording.PrintableLine(target.String())).Logger()
+	log := s.loggerWithOperator(q).With().Str("target", wording.PrintableLine(target.String())).Logger()
 	return &log
 }
 
-// logOperator returns a logger that names the operator of a command.
-func (s *Server) logOperator(q *peerRequest) zerolog.Logger {
+// loggerWithOperator returns a logger that names the operator of a command.
+func (s *Server) loggerWithOperator(q *peerRequest) zerolog.Logger {
 	if q.Operator.Address == "" {
 		return s.Log
 	}
@@ -55,9 +55,9 @@ func (s *Server) logOperator(q *peerRequest) zerolog.Logger {
 	return s.Log.With().Str("operator", wording.PrintableLine(strings.Join(names, " "))).Logger()
 }
 
-func (s *Server) slowed() (list []top.Slowed) {
+func (s *Server) throttledClients() (list []top.ThrottledClient) {
 	for _, d := range s.Clients.Slowdowns() {
-		list = append(list, top.Slowed{
+		list = append(list, top.ThrottledClient{
 			Target:  d.Name,
 			Rate:    d.Rate,
 			LeftMs:  max(1, d.Left.Milliseconds()),
@@ -67,15 +67,15 @@ func (s *Server) slowed() (list []top.Slowed) {
 	return list
 }
 
-// adoptEvery is the initial pause between two attempts of Adopt.
+// adoptEvery is the initial pause between two attempts of CopyThrottlesFromPeers.
 const adoptEvery = 250 * time.Millisecond
 
-// Adopt asks the other members which clients they throttle, and throttles the same clients here. A server calls it when
+// CopyThrottlesFromPeers asks the other members which clients they throttle, and throttles the same clients here. A server calls it when
 // it starts, because slowdowns are only in memory. It returns when a member has answered, when there is no other member
 // to ask, or when ctx ends.
-func (s *Server) Adopt(ctx context.Context) {
+func (s *Server) CopyThrottlesFromPeers(ctx context.Context) {
 	for pause := adoptEvery; ctx.Err() == nil; pause = min(pause+adoptEvery/4, top.TimeoutMax) {
-		others, err := s.others(ctx, top.TimeoutMax)
+		others, err := s.otherMembers(ctx, top.TimeoutMax)
 		if err == nil && len(others) == 0 && s.Engine.Role().Leader != 0 {
 			return
 		}
@@ -83,8 +83,8 @@ func (s *Server) Adopt(ctx context.Context) {
 		for _, p := range parts {
 			for _, d := range p.Report.Slowed {
 				q := &peerRequest{Request: top.Request{Op: top.OpSlow, Target: d.Target, Rate: d.Rate, ForMs: d.LeftMs}}
-				if q.Check() == nil && !slices.ContainsFunc(s.slowed(), func(have top.Slowed) bool { return have.Target == d.Target }) {
-					s.slow(q)
+				if q.Check() == nil && !slices.ContainsFunc(s.throttledClients(), func(have top.ThrottledClient) bool { return have.Target == d.Target }) {
+					s.throttleClients(q)
 				}
 			}
 		}

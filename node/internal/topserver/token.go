@@ -64,7 +64,7 @@ func (t *tokens) admit(r *top.Request) error {
 // acceptToken is this server's part of OpToken.
 func (s *Server) acceptToken(q *peerRequest) *top.Answer {
 	s.tokens.add(q.Digest)
-	log := s.logOperator(q)
+	log := s.loggerWithOperator(q)
 	log.Info().Stringer("valid", top.TokenTime).Msg("an operator created a token for the web page")
 	return &top.Answer{Count: 1}
 }

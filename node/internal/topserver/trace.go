@@ -43,7 +43,7 @@ func (s *Server) drainTrace(ctx context.Context, id zxid.ServerID, r *tracing.Re
 	for n := range traceBatchesMax {
 		batch, err := s.fetchTrace(ctx, id, r.Periodic, joined.Cursor)
 		if err != nil && n == 0 {
-			return tracing.Batch{Server: uint32(id), Problem: problem(err)}
+			return tracing.Batch{Server: uint32(id), Problem: errorText(err)}
 		}
 		if err != nil {
 			break // the operator's next request continues from the cursor
@@ -84,7 +84,7 @@ func (s *Server) fetchTrace(ctx context.Context, id zxid.ServerID, periodic bool
 // answerTrace replies to another server's fetchTrace.
 func (s *Server) answerTrace(r *tracing.Request) []byte {
 	if r == nil {
-		return encode(top.Failure(errMalformed))
+		return encode(top.ErrorAnswer(errMalformed))
 	}
 	for limit := traceBatchBytes; ; limit /= 2 {
 		batch := s.Engine.Recorder.Read(r.Periodic, r.Cursors[uint32(s.ID)], limit)

@@ -7,16 +7,16 @@ import "sync"
 // the server closes it once memory is free again. Its session continues
 // (design note "Refusals suit the client libraries").
 
-// Reconnect has a threshold in bytes for each Part. The server closes the connection when the usage of a part falls
+// ReconnectThreshold has a threshold in bytes for each Part. The server closes the connection when the usage of a part falls
 // below its threshold. A threshold of 0 never closes it.
-type Reconnect [Parts + 1]int64
+type ReconnectThreshold [Parts + 1]int64
 
-// Disks is the index of the last threshold in a Reconnect. It applies to the share of the disks' limit that the tree takes,
+// Disks is the index of the last threshold in a ReconnectThreshold. It applies to the share of the disks' limit that the tree takes,
 // because that limit can also rise.
 const Disks = Parts
 
 // IsDue reports whether the usage of some part, or the share of the disks' limit, has fallen below its threshold in r.
-func (r *Reconnect) IsDue(usage *[Parts]Usage, diskFill int64) bool {
+func (r *ReconnectThreshold) IsDue(usage *[Parts]Usage, diskFill int64) bool {
 	if diskFill < r[Disks] {
 		return true
 	}
@@ -28,15 +28,15 @@ func (r *Reconnect) IsDue(usage *[Parts]Usage, diskFill int64) bool {
 	return false
 }
 
-// Reconnects has, for each Part, the highest threshold of any connection. The periodic check needs to visit the
+// MaxReconnectThresholds has, for each Part, the highest threshold of any connection. The periodic check needs to visit the
 // connections only if the usage is below one of these thresholds, which is seldom the case.
-type Reconnects struct {
+type MaxReconnectThresholds struct {
 	mu      sync.Mutex
-	highest Reconnect
+	highest ReconnectThreshold
 }
 
-// Add notes the Reconnect of a connection.
-func (h *Reconnects) Add(r Reconnect) {
+// Add notes the ReconnectThreshold of a connection.
+func (h *MaxReconnectThresholds) Add(r ReconnectThreshold) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for part, below := range r {
@@ -45,10 +45,10 @@ func (h *Reconnects) Add(r Reconnect) {
 }
 
 // Take returns the highest thresholds, and resets them.
-func (h *Reconnects) Take() Reconnect {
+func (h *MaxReconnectThresholds) Take() ReconnectThreshold {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	highest := h.highest
-	h.highest = Reconnect{}
+	h.highest = ReconnectThreshold{}
 	return highest
 }

@@ -16,11 +16,11 @@ type TLSBuffers struct{ bytes atomic.Int64 }
 // InUse reports whether any connection is encrypted.
 func (t *TLSBuffers) InUse() bool { return t.bytes.Load() > 0 }
 
-// Excess returns how many bytes of the TLS buffers do not fit into the total memory, after the parts have taken their
+// ExcessBytes returns how many bytes of the TLS buffers do not fit into the total memory, after the parts have taken their
 // share of it. A total of 0 means no limit. Only the excess counts toward the sessions' memory, so the limit of that
 // part admits as many sessions with TLS as without, unless the server runs short of memory
 // (design note "An upgrade keeps the default limits").
-func (t *TLSBuffers) Excess(total int64, withoutTLS [Parts]Usage) int64 {
+func (t *TLSBuffers) ExcessBytes(total int64, withoutTLS [Parts]Usage) int64 {
 	if total == 0 {
 		return 0
 	}

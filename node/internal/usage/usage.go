@@ -17,8 +17,8 @@ const (
 
 func (p Part) String() string { return [...]string{"tree", "watches", "sessions"}[p] }
 
-// Setting returns the name of a part's limit.
-func Setting(p Part) string { return p.String() + "_bytes_max" }
+// LimitSettingName returns the name of a part's limit.
+func LimitSettingName(p Part) string { return p.String() + "_bytes_max" }
 
 // Usage is the memory of a part.
 type Usage struct {
@@ -30,11 +30,11 @@ type Usage struct {
 // NearLimit reports whether at least three quarters of the limit are used, so that operators should act.
 func (u Usage) NearLimit() bool { return u.Max > 0 && u.Bytes >= u.Max-u.Max/4 }
 
-// TreeResumeBytes returns the size below which a full tree accepts growth again. The arguments are the tree's present
+// TreeLowWaterBytes returns the size below which a full tree accepts growth again. The arguments are the tree's present
 // size and this server's limit, which is 0 if there is none. It is the leader's limit that refuses growth, and that
 // limit may be lower than this server's. So the result is based on the smaller of the present size and this server's
 // limit.
-func TreeResumeBytes(bytes, limit int64) int64 {
+func TreeLowWaterBytes(bytes, limit int64) int64 {
 	if limit > 0 {
 		bytes = min(bytes, limit)
 	}

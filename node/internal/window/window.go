@@ -7,9 +7,9 @@
 // Contract.
 //
 //   - One write of any size always fits.
-//   - The latency on an idle cluster (Baseline) is never measured with a write that has waited for another. So windows
+//   - The latency on an idle cluster (IdleWriteLatency) is never measured with a write that has waited for another. So windows
 //     cannot move their own target.
-//   - The caller guards a Window with a lock, and only the event loop calls Complete. Baseline and SyncTime need no lock.
+//   - The caller guards a Window with a lock, and only the event loop calls Complete. Baseline and FsyncTime need no lock.
 package window
 
 import (
@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// delayMax is added to twice the Baseline to give the target latency. Large batches need tens of milliseconds.
+	// delayMax is added to twice the IdleWriteLatency to give the target latency. Large batches need tens of milliseconds.
 	delayMax = 30 * time.Millisecond
 
 	// writeOverhead is the number of bytes that a write counts in addition to its body.
@@ -29,7 +29,7 @@ const (
 
 // Window is the window of one connection.
 type Window struct {
-	baseline  *Baseline
+	baseline  *IdleWriteLatency
 	sizeMin   int
 	size      int // the limit in bytes; 0 before the first write
 	bytes     int // in flight
@@ -47,7 +47,9 @@ type sample struct {
 }
 
 // New returns a window that never gets narrower than sizeMin bytes.
-func New(baseline *Baseline, sizeMin int) Window { return Window{baseline: baseline, sizeMin: sizeMin} }
+func New(baseline *IdleWriteLatency, sizeMin int) Window {
+	return Window{baseline: baseline, sizeMin: sizeMin}
+}
 
 // Full reports whether the next write must wait.
 func (w *Window) Full() bool { return w.writes > 0 && w.bytes >= w.size }
@@ -55,13 +57,13 @@ func (w *Window) Full() bool { return w.writes > 0 && w.bytes >= w.size }
 // Bytes returns the length of the writes in flight.
 func (w *Window) Bytes() int { return w.bytes }
 
-// LongBytes is Bytes for the writes that are longer than the narrowest window.
-func (w *Window) LongBytes() int { return w.longBytes }
+// LargeWriteBytes is Bytes for the writes that are longer than the narrowest window.
+func (w *Window) LargeWriteBytes() int { return w.longBytes }
 
 // BelowLowWater reports whether a connection that waits for its window may continue.
 func (w *Window) BelowLowWater() bool { return w.bytes <= w.size/4*3 }
 
-// Add counts a submitted write. If it returns true, the caller must call Time to measure this write's latency. A write
+// Add counts a submitted write. If it returns true, the caller must call StartTiming to measure this write's latency. A write
 // that fills the window waits longest. So it is measured in place of an earlier write that is still being timed, unless
 // that one filled the window too.
 func (w *Window) Add(bodyBytes int) (timed bool) {
@@ -73,8 +75,8 @@ func (w *Window) Add(bodyBytes int) (timed bool) {
 	return w.sample.position == 0 || w.Full() && w.sample.bytes < w.size
 }
 
-// Time begins to measure the latency of the latest write. The zxid is the last record that the server has applied.
-func (w *Window) Time(now time.Duration, applied zxid.Zxid) {
+// StartTiming begins to measure the latency of the latest write. The zxid is the last record that the server has applied.
+func (w *Window) StartTiming(now time.Duration, applied zxid.Zxid) {
 	if w.size == 0 {
 		// The first size grows with the baseline latency, because a burst would otherwise need many round trips to open
 		// the window.
@@ -100,18 +102,18 @@ func (w *Window) Complete(bodyBytes int, now time.Duration, z zxid.Zxid) {
 	took := now - w.sample.at
 	alone := z == w.sample.applied+1 && w.writes == 0
 	if alone && bodyBytes < w.sizeMin {
-		w.baseline.observeLoneWrite(took)
+		w.baseline.observeUnloadedWrite(took)
 	}
-	w.adjust(took)
+	w.resize(took)
 }
 
-func (w *Window) adjust(took time.Duration) {
+func (w *Window) resize(took time.Duration) {
 	used := w.sample.bytes
 	target := 2*w.baseline.Get() + delayMax
 	switch {
 	case took > target && used >= w.sizeMin:
 		// Aim a little below the target, but keep at least an eighth of the window, because the cause may be a single
-		// slow sync.
+		// slow fsync.
 		wantedSize := int(int64(used) * int64(target) / int64(took) * 3 / 4)
 		w.size = max(min(w.size, max(wantedSize, w.size/8)), w.sizeMin)
 	case took > target || used < w.size: // this connection is not the cause, or needs no more

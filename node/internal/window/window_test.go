@@ -14,7 +14,7 @@ const testWriteBytes = 968 // counts as 1,000
 
 // pipeline is a cluster that applies one write after the other, and clients that write as much as their windows allow.
 type pipeline struct {
-	baseline Baseline
+	baseline IdleWriteLatency
 	windows  []Window
 	now      time.Duration
 	latency  time.Duration // the time of a write on an idle cluster
@@ -58,7 +58,7 @@ func (p *pipeline) run(length time.Duration) (wait time.Duration, busy float64) 
 			for w := &p.windows[i]; !w.Full(); {
 				p.inFlight = append(p.inFlight, write{p.nextDue(), w})
 				if w.Add(testWriteBytes) {
-					w.Time(p.now, p.applied)
+					w.StartTiming(p.now, p.applied)
 				}
 			}
 		}
@@ -105,7 +105,7 @@ func TestWindowStaysOpenWhenTheQuorumMovesAway(t *testing.T) {
 func (p *pipeline) writeAlone(took time.Duration, behind zxid.Zxid) {
 	w := New(&p.baseline, 32<<10)
 	w.Add(testWriteBytes)
-	w.Time(p.now, p.applied)
+	w.StartTiming(p.now, p.applied)
 	p.now += took
 	p.applied += behind + 1
 	w.Complete(testWriteBytes, p.now, p.applied)
@@ -138,15 +138,15 @@ func TestNeitherAQueueNorOneSlowWriteRaisesTheBaseline(t *testing.T) {
 }
 
 func TestOneWriteOfAnySizeFits(t *testing.T) {
-	w := New(new(Baseline), 1000)
+	w := New(new(IdleWriteLatency), 1000)
 	require.False(t, w.Full(), "an empty window")
 	w.Add(1 << 20)
-	w.Time(0, 0)
+	w.StartTiming(0, 0)
 	require.True(t, w.Full(), "a window with one long write")
 }
 
 func TestLongBatchesCannotRaiseTheSyncTime(t *testing.T) {
-	var s SyncTime
+	var s FsyncTime
 	observe := func(took time.Duration, bytes int) time.Duration {
 		for range 50 {
 			s.Observe(took, bytes)
@@ -161,14 +161,14 @@ func TestLongBatchesCannotRaiseTheSyncTime(t *testing.T) {
 func TestWriteTimeIsThatOfTheQuickestQuorum(t *testing.T) {
 	const ms = time.Millisecond
 	members := &zab.Configuration{Members: []zab.Member{{ID: 1, Voter: true}, {ID: 2, Voter: true}, {ID: 3, Voter: true}, {ID: 4}}}
-	var d Distances
-	d.Heard(2, ms, 20*ms, 0)
-	d.Heard(3, 50*ms, 0, 0)
-	d.Heard(4, 0, ms, 0)
-	d.Heard(5, 900*ms, 0, 0)
-	require.Equal(t, 21*ms, d.WriteTime(members, 1, 1, 2*ms, 0), "with the slow disk of the near follower")
-	require.Equal(t, 71*ms, d.WriteTime(members, 1, 3, 2*ms, 0), "with a distant leader")
-	d.Heard(3, 50*ms, 0, time.Second)
-	require.Equal(t, 52*ms, d.WriteTime(members, 1, 1, 2*ms, time.Second), "without the near follower")
-	require.Equal(t, 52*ms, d.WriteTime(members, 1, 1, 2*ms, time.Hour), "without a quorum")
+	var d PeerLatencies
+	d.ObserveHeartbeat(2, ms, 20*ms, 0)
+	d.ObserveHeartbeat(3, 50*ms, 0, 0)
+	d.ObserveHeartbeat(4, 0, ms, 0)
+	d.ObserveHeartbeat(5, 900*ms, 0, 0)
+	require.Equal(t, 21*ms, d.EstimateWriteLatency(members, 1, 1, 2*ms, 0), "with the slow disk of the near follower")
+	require.Equal(t, 71*ms, d.EstimateWriteLatency(members, 1, 3, 2*ms, 0), "with a distant leader")
+	d.ObserveHeartbeat(3, 50*ms, 0, time.Second)
+	require.Equal(t, 52*ms, d.EstimateWriteLatency(members, 1, 1, 2*ms, time.Second), "without the near follower")
+	require.Equal(t, 52*ms, d.EstimateWriteLatency(members, 1, 1, 2*ms, time.Hour), "without a quorum")
 }

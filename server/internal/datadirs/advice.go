@@ -14,54 +14,54 @@ import (
 
 // No command that these messages suggest deletes a record. The tests in systemtest/maintenance run those commands.
 
-// reportMisplaced says that the log is not where the settings say, and how to move it there.
-func (s *search) reportMisplaced(log string) {
+// warnOfMisplacedLog says that the log is not where the settings say, and how to move it there.
+func (s *logLocator) warnOfMisplacedLog(log string) {
 	const how = "To move the log, unless this server is only a trial on a copy, stop the server, and as its user run '%s'"
-	wanted := s.wanted()
+	wanted := s.configuredLogDir()
 	switch {
 	case s.LogDir == "" && (!s.ZooCfg || logDirOf(log) == log):
 		// An operator has made the link on purpose, because without a zoo.cfg that is the only way to move the log.
 	case wanted != "" && !mayLink():
-		s.caveat("the log is in %s, and not in dataLogDir, because this user may not create symbolic links; "+
+		s.addCaveat("the log is in %s, and not in dataLogDir, because this user may not create symbolic links; "+
 			"a new server uses dataLogDir if Windows is in Developer Mode", log)
 	case wanted == "":
-		s.caveat("the log is in %s, and not in dataDir. To keep it there, set dataLogDir=%s. "+how,
+		s.addCaveat("the log is in %s, and not in dataDir. To keep it there, set dataLogDir=%s. "+how,
 			log, logDirOf(log), s.copyCommand(s.link, log))
-	case s.isUsedByAnother(wanted), s.isUnrelated(wanted):
-		s.caveat("the log is in %s, because dataLogDir has the log of another data directory; correct the setting", log)
-	case exists(wanted):
+	case s.isUsedByAnother(wanted), s.isForeignLog(wanted):
+		s.addCaveat("the log is in %s, because dataLogDir has the log of another data directory; correct the setting", log)
+	case mayExist(wanted):
 		// The command begins with a test, so that it does nothing if the operator runs it twice.
 		const replace = "test ! -e %[2]s && mv %[1]s %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s"
-		s.caveat("the log is in %s, and not in dataLogDir; the server does not use the files in %s. "+how,
+		s.addCaveat("the log is in %s, and not in dataLogDir; the server does not use the files in %s. "+how,
 			log, wanted, remedy.Command(s.Data, replace, wanted, unusedName(wanted+".outdated"), log, s.link))
 	default:
 		const move = "test ! -e %[1]s && mkdir -p %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s"
-		s.caveat("the log is in %s, and not in dataLogDir. "+how,
+		s.addCaveat("the log is in %s, and not in dataLogDir. "+how,
 			log, remedy.Command(s.Data, move, wanted, filepath.Dir(wanted), log, s.link))
 	}
 }
 
-// missing returns the error that refuses a start because the server's log does not exist.
-func (s *search) missing(log string) error {
-	elsewhere := s.aboutWanted()
+// missingLogError returns the error that refuses a start because the server's log does not exist.
+func (s *logLocator) missingLogError(log string) error {
+	elsewhere := s.secondLogAdvice()
 	if elsewhere == "" {
 		elsewhere = fmt.Sprintf(" If you moved it after the server ended, correct the link %s; an earlier copy would lack writes.", s.link)
 	}
 	return fmt.Errorf("%s, the log of this server, is missing: mount its volume, or bring it back.%s If it is lost: %s",
-		log, elsewhere, datadir.StartAgain(s.Data))
+		log, elsewhere, datadir.ResetAdvice(s.Data))
 }
 
-// lost returns the error that refuses a start because the log cannot be the one that this data directory last ran with:
+// lostLogError returns the error that refuses a start because the log cannot be the one that this data directory last ran with:
 // it belongs to another server, is corrupt, or lacks records.
-func (s *search) lost(log string, why error) error {
+func (s *logLocator) lostLogError(log string, why error) error {
 	return fmt.Errorf("the log in %s cannot be used: %w. Bring back the log with which %s ran last.%s If it is lost: %s",
-		log, why, s.Data, s.aboutWanted(), datadir.StartAgain(s.Data))
+		log, why, s.Data, s.secondLogAdvice(), datadir.ResetAdvice(s.Data))
 }
 
-// continuedBy returns the error that refuses a start from an outdated copy of a data directory. Since the copy was
+// outdatedCopyError returns the error that refuses a start from an outdated copy of a data directory. Since the copy was
 // made, another server has written to the log. The argument 'user' describes that server.
-func (s *search) continuedBy(user, log string) error {
-	otherwise := s.aboutWanted()
+func (s *logLocator) outdatedCopyError(user, log string) error {
+	otherwise := s.secondLogAdvice()
 	if otherwise == "" {
 		otherwise = fmt.Sprintf(" To continue here with a copy of that log, including that server's writes, stop it, and run '%s'",
 			s.copyCommand(s.link, log))
@@ -70,11 +70,11 @@ func (s *search) continuedBy(user, log string) error {
 		"or stop it and copy the directory again with 'cp -RLp', which includes the log.%s", s.Data, log, user, otherwise)
 }
 
-// sharedWith returns the error that refuses a start from a copy of a data directory, because the copy's link with the
+// sharedFolderError returns the error that refuses a start from a copy of a data directory, because the copy's link with the
 // given name still leads to a folder of the original. The argument 'owner' is the original directory.
-func (s *search) sharedWith(owner, name string) error {
+func (s *logLocator) sharedFolderError(owner, name string) error {
 	link := filepath.Join(s.Data, name)
-	folder := resolved(link)
+	folder := resolveSymlinks(link)
 	copyAll, unlinkAll := s.copyCommand(link, folder), remedy.Command(owner, "unlink %s", filepath.Join(owner, name))
 	if snap := filepath.Join(s.Data, "snap"); link != snap && s.otherOwner(snap, "snap") == owner {
 		copyAll += " && " + s.copyCommand(snap, snap)
@@ -84,52 +84,54 @@ func (s *search) sharedWith(owner, name string) error {
 		"To give this copy its own files, run '%s'. If it replaces that directory for good, run '%s'", link, folder, owner, copyAll, unlinkAll)
 }
 
-// twoLogs returns the error that refuses to choose between the linked log and the log in dataLogDir. It suggests a
+// twoLogsError returns the error that refuses to choose between the linked log and the log in dataLogDir. It suggests a
 // command only if that command loses no write.
-func (s *search) twoLogs(how string) error {
-	linked, named := resolved(s.link), s.wanted()
+func (s *logLocator) twoLogsError(how string) error {
+	linked, named := resolveSymlinks(s.link), s.configuredLogDir()
 	advice := "move the first one aside"
-	if s.end(named).Err != nil || s.isUsedByAnother(named) {
+	if s.logEnd(named).Err != nil || s.isUsedByAnother(named) {
 		advice = "use the data directory with which it ran last"
-	} else if !s.end(linked).Contradicts(s.end(named)) {
+	} else if !s.logEnd(linked).Contradicts(s.logEnd(named)) {
 		advice = fmt.Sprintf("run '%s'", s.linkCommand())
 	}
 	return fmt.Errorf("two logs of this server %s: %s ends with %s, and %s with %s. The server has changed neither. "+
 		"To continue with the second one, %s. To go on without its writes, name an empty dataLogDir",
-		how, linked, lastWrite(linked), named, lastWrite(named), advice)
+		how, linked, describeLastWrite(linked), named, describeLastWrite(named), advice)
 }
 
-func lastWrite(log string) string { return disk.LastWrite(vfs.OS{}, log, math.MaxUint64) }
+func describeLastWrite(log string) string {
+	return disk.DescribeLastWrite(vfs.OS{}, log, math.MaxUint64)
+}
 
 // linkCommand returns the command that makes the server use the log in dataLogDir.
-func (s *search) linkCommand() string {
-	if exists(s.link) && linkTarget(s.link) == "" {
-		return remedy.Command(s.Data, "test ! -L %[2]s && mv %[2]s %[3]s && ln -s %[1]s %[2]s", s.wanted(), s.link, unusedName(s.link+".outdated"))
+func (s *logLocator) linkCommand() string {
+	if mayExist(s.link) && linkTarget(s.link) == "" {
+		return remedy.Command(s.Data, "test ! -L %[2]s && mv %[2]s %[3]s && ln -s %[1]s %[2]s", s.configuredLogDir(), s.link, unusedName(s.link+".outdated"))
 	}
-	return remedy.Command(s.Data, "ln -sfn %s %s", s.wanted(), s.link)
+	return remedy.Command(s.Data, "ln -sfn %s %s", s.configuredLogDir(), s.link)
 }
 
 // copyCommand returns the command that replaces a link by a copy of a folder. If the disk fills up, the link stays.
-func (s *search) copyCommand(link, folder string) string {
+func (s *logLocator) copyCommand(link, folder string) string {
 	const replace = "test ! -e %[1]s -o -L %[1]s && test ! -e %[3]s && cp -Rp %[2]s %[3]s && rm -f %[1]s && mv %[3]s %[1]s"
-	return remedy.Command(s.Data, replace, link, resolved(folder), unusedName(link+".copy"))
+	return remedy.Command(s.Data, replace, link, resolveSymlinks(folder), unusedName(link+".copy"))
 }
 
-// aboutWanted returns advice about a second log in dataLogDir that is not proven to be current, or "" if there is no
+// secondLogAdvice returns advice about a second log in dataLogDir that is not proven to be current, or "" if there is no
 // such log.
-func (s *search) aboutWanted() string {
-	wanted := s.wanted()
+func (s *logLocator) secondLogAdvice() string {
+	wanted := s.configuredLogDir()
 	if !s.hasSecondLog() || s.isUsedByAnother(wanted) {
 		return ""
 	}
-	if _, why := s.ageOf(wanted); why != nil {
+	if _, why := s.freshnessOf(wanted); why != nil {
 		return fmt.Sprintf(" Do not use the log in dataLogDir instead, which would lose writes: %v.", why)
 	}
-	if s.is(s.link, ahead) {
+	if s.hasFreshness(s.link, ahead) {
 		return fmt.Sprintf(" The log in dataLogDir lacks the later writes. To go on without them, as for a trial, run '%s'.", s.linkCommand())
 	}
 	return fmt.Sprintf(" dataLogDir has a log too, which ends with %s. A copy from before the server ended lacks acknowledged writes. "+
-		"Only if you moved or copied it after that, run '%s'.", lastWrite(wanted), s.linkCommand())
+		"Only if you moved or copied it after that, run '%s'.", describeLastWrite(wanted), s.linkCommand())
 }
 
 func unusedName(prefix string) string {

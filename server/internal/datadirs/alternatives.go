@@ -31,11 +31,11 @@ const (
 // DataDirectory returns the directory with which a server starts. The caller should put it into Settings.Data. It
 // chooses an alternative only if no server has ever served from the configured directory, so no data is left behind.
 func DataDirectory(settings Settings) string {
-	s := newSearch(settings)
+	s := newLogLocator(settings)
 	for _, other := range s.Alternatives {
 		// Choose the alternative even if a server still runs in it, as during a restart. This start then fails to get
 		// the directory's lock, which is better than serving an empty tree.
-		if other.Then == Continue && s.isUnused() && s.hasThisServer(other.Dir) {
+		if other.Then == Continue && s.isUnused() && s.hasDataOfThisServer(other.Dir) {
 			return other.Dir
 		}
 	}
@@ -44,30 +44,30 @@ func DataDirectory(settings Settings) string {
 
 // isUnused reports whether no server has ever served from the data directory. The directory may exist nevertheless, if
 // a start created it and then failed to open its ports.
-func (s *search) isUnused() bool { return isNew(s.Data) || s.dir != nil && s.dir.Fresh() }
+func (s *logLocator) isUnused() bool { return isNew(s.Data) || s.dir != nil && s.dir.IsFresh() }
 
 // HasServed reports whether a server has served from a data directory. A damaged one counts, so
 // that the node reports the damage.
-func HasServed(data string) bool { return !newSearch(Settings{Data: data}).isUnused() }
+func HasServed(data string) bool { return !newLogLocator(Settings{Data: data}).isUnused() }
 
-// hasThisServer reports whether another directory has the data of a server with this number.
-func (s *search) hasThisServer(other string) bool {
+// hasDataOfThisServer reports whether another directory has the data of a server with this number.
+func (s *logLocator) hasDataOfThisServer(other string) bool {
 	dir, err := datadir.Inspect(vfs.OS{}, other)
-	if err != nil || dir.Fresh() || dir.Identity().Server != s.Server {
+	if err != nil || dir.IsFresh() || dir.Identity().Server != s.Server {
 		return false
 	}
-	return !zkfiles.Same(other, s.Data)
+	return !zkfiles.SameDirectory(other, s.Data)
 }
 
 // checkAlternatives keeps a server from silently serving an empty tree while its data is in another default directory.
-func (s *search) checkAlternatives() error {
+func (s *logLocator) checkAlternatives() error {
 	const fix = "name the right directory with --data or the setting data (dataDir in a zoo.cfg)"
 	for _, other := range s.Alternatives {
 		fact := fmt.Sprintf("%s has the data of a server %d", other.Dir, s.Server)
 		switch {
 		case other.Then == Continue && other.Dir == s.Data:
 			s.warn("%s, so this server continues there, although --config has another default; %s", fact, fix)
-		case !s.hasThisServer(other.Dir), isRunning(other.Dir), s.isUnused() && !mayHaveZnodes(other.Dir):
+		case !s.hasDataOfThisServer(other.Dir), isRunning(other.Dir), s.isUnused() && !mayHaveZnodes(other.Dir):
 			// The other directory belongs to another server, is in use, or has no znodes that clients could miss.
 			continue
 		case !s.isUnused():
@@ -76,7 +76,7 @@ func (s *search) checkAlternatives() error {
 		case other.Then == Refuse:
 			return fmt.Errorf("%s, but %s it would begin with an empty tree in %s; %s", fact, other.Cause, s.Data, fix)
 		default:
-			s.caveat("%s, but this server begins without it in %s; if you meant to keep it, %s", fact, s.Data, fix)
+			s.addCaveat("%s, but this server begins without it in %s; if you meant to keep it, %s", fact, s.Data, fix)
 		}
 	}
 	return nil
@@ -84,5 +84,5 @@ func (s *search) checkAlternatives() error {
 
 func mayHaveZnodes(dir string) bool {
 	content, err := disk.Read(vfs.OS{}, dir, false)
-	return err != nil || disk.ClientNodes(content.Tree) > 0
+	return err != nil || disk.CountClientZnodes(content.Tree) > 0
 }

@@ -55,8 +55,8 @@ type Settings struct {
 	Restores bool
 }
 
-// Found says where a server keeps its log.
-type Found struct {
+// LogLocation says where a server keeps its log.
+type LogLocation struct {
 	// Target is the folder to which the link "log" leads, or will lead; "" if the log is in the data directory.
 	Target string
 	// Relink says that the link has yet to be created or changed, or removed if there is no Target.
@@ -71,10 +71,10 @@ type Found struct {
 	Warnings []string
 }
 
-// search is the state of Find.
-type search struct {
+// logLocator is the state of Find.
+type logLocator struct {
 	Settings
-	found Found
+	found LogLocation
 	link  string         // the path of "log" in the data directory
 	dir   *datadir.Dir   // nil for a new server, and if the directory cannot be read
 	stamp dirowner.Stamp // the data directory's stamp
@@ -82,20 +82,20 @@ type search struct {
 }
 
 // Find decides where a server keeps its log, or returns why it must not start.
-func Find(settings Settings) (Found, error) { return newSearch(settings).find() }
+func Find(settings Settings) (LogLocation, error) { return newLogLocator(settings).find() }
 
-func (s *search) find() (Found, error) {
-	for _, step := range []func() error{s.checkRestoring, s.checkNames, s.checkAlternatives, s.findLog, s.checkSnapshots} {
+func (s *logLocator) find() (LogLocation, error) {
+	for _, step := range []func() error{s.checkRestoring, s.checkNameConflicts, s.checkAlternatives, s.findLog, s.checkSnapshots} {
 		if err := step(); err != nil {
-			return Found{}, err
+			return LogLocation{}, err
 		}
 	}
 	s.warnOfOtherFiles()
 	return s.found, nil
 }
 
-func newSearch(settings Settings) *search {
-	s := &search{Settings: settings, link: filepath.Join(settings.Data, "log"), ends: map[string]disk.LogEnd{}}
+func newLogLocator(settings Settings) *logLocator {
+	s := &logLocator{Settings: settings, link: filepath.Join(settings.Data, "log"), ends: map[string]disk.LogEnd{}}
 	// An error is ignored here, because the node reports a damaged directory when it opens it.
 	if dir, err := datadir.Inspect(vfs.OS{}, s.Data); err == nil {
 		s.dir = dir
@@ -104,9 +104,9 @@ func newSearch(settings Settings) *search {
 	return s
 }
 
-// Predict is Find for a server that does not start now. It also reads the end of the log, to report what the node would refuse.
-func Predict(settings Settings) (Found, error) {
-	s := newSearch(settings)
+// FindDryRun is Find for a server that does not start now. It also reads the end of the log, to report what the node would refuse.
+func FindDryRun(settings Settings) (LogLocation, error) {
+	s := newLogLocator(settings)
 	found, err := s.find()
 	if err != nil || found.Relink || !s.hasHadLog() {
 		return found, err
@@ -118,33 +118,33 @@ func Predict(settings Settings) (Found, error) {
 	if disk.LooksComplete(vfs.OS{}, s.dir) {
 		return found, nil
 	}
-	switch err := s.end(s.link).Err; {
+	switch err := s.logEnd(s.link).Err; {
 	case errors.Is(err, disk.ErrTwoHistories):
 		return found, err
 	case errors.Is(err, wal.ErrForeign), errors.Is(err, wal.ErrCorrupt), errors.Is(err, wal.ErrMissing) && !errors.Is(err, fs.ErrPermission):
-		return found, s.lost(resolved(s.link), err)
+		return found, s.lostLogError(resolveSymlinks(s.link), err)
 	}
 	return found, nil
 }
 
-func (s *search) warn(format string, args ...any) {
+func (s *logLocator) warn(format string, args ...any) {
 	s.found.Warnings = append(s.found.Warnings, fmt.Sprintf(format, args...))
 }
 
-func (s *search) caveat(format string, args ...any) {
+func (s *logLocator) addCaveat(format string, args ...any) {
 	s.found.Caveats = append(s.found.Caveats, fmt.Sprintf(format, args...))
 }
 
-func (s *search) checkRestoring() error {
+func (s *logLocator) checkRestoring() error {
 	if s.Restores {
 		return nil
 	}
 	return datadir.CheckRestoring(vfs.OS{}, s.Data)
 }
 
-// checkNames returns an error if a name that the server needs in its data directory is taken by a file instead of a
+// checkNameConflicts returns an error if a name that the server needs in its data directory is taken by a file instead of a
 // directory, or the other way round.
-func (s *search) checkNames() error {
+func (s *logLocator) checkNameConflicts() error {
 	for _, name := range []string{"log", "snap", "meta", "lock", "format"} {
 		file := filepath.Join(s.Data, name)
 		isDir := name == "log" || name == "snap"
@@ -156,10 +156,10 @@ func (s *search) checkNames() error {
 }
 
 // warnOfOtherFiles warns if the log's directory has other files, because operators may mistake it for a directory of text logs.
-func (s *search) warnOfOtherFiles() {
+func (s *logLocator) warnOfOtherFiles() {
 	entries, _ := os.ReadDir(s.link) // a later step reports why it cannot be read
 	for _, e := range entries {
-		if name := e.Name(); e.Type().IsRegular() && name != "lock" && name != dirowner.File && !datadir.IsOwn(name) {
+		if name := e.Name(); e.Type().IsRegular() && name != "lock" && name != dirowner.File && !datadir.IsServerFile(name) {
 			s.warn("%q: the server keeps its transactions here, beside other files such as %s; "+
 				"make sure that no clean-up of old logs deletes its files log.* and spare.*", s.link, name)
 			return

@@ -12,39 +12,39 @@ import (
 )
 
 // hasHadLog reports whether the server may have logged a record, which it does only after it has accepted an epoch.
-func (s *search) hasHadLog() bool { return s.dir != nil && s.dir.Meta().Accepted > 0 }
+func (s *logLocator) hasHadLog() bool { return s.dir != nil && s.dir.Meta().Accepted > 0 }
 
-// end returns where a log ends. It reads the whole log, so a start calls it only if there are two logs, or if their
+// logEnd returns where a log ends. It reads the whole log, so a start calls it only if there are two logs, or if their
 // stamps (see the package comment) disagree.
-func (s *search) end(log string) disk.LogEnd {
-	log = resolved(log)
+func (s *logLocator) logEnd(log string) disk.LogEnd {
+	log = resolveSymlinks(log)
 	if _, read := s.ends[log]; !read {
 		s.ends[log] = disk.ReadLogEnd(vfs.OS{}, s.Data, log)
 	}
 	return s.ends[log]
 }
 
-// age says how a log relates to the last run of the data directory.
-type age int
+// logFreshness says how a log relates to the last run of the data directory.
+type logFreshness int
 
 const (
-	behind    age = iota // it lacks records of that run, or is unreadable
-	doubtful             // it lacks the run's last epoch, which need not have had a record
-	plausible            // the run has crashed, so nothing says where its log ended
-	current              // it ends where the run has stopped
-	ahead                // a later run has used it
+	behind    logFreshness = iota // it lacks records of that run, or is unreadable
+	doubtful                      // it lacks the run's last epoch, which need not have had a record
+	plausible                     // the run has crashed, so nothing says where its log ended
+	current                       // it ends where the run has stopped
+	ahead                         // a later run has used it
 )
 
-// ageOf compares a log with the data directory's last run. The error says why using the log could lose writes.
+// freshnessOf compares a log with the data directory's last run. The error says why using the log could lose writes.
 //
 // It trusts the log's records more than its stamp, the small file that counts the server's starts, because an operator
 // may have moved the records without the stamp.
-func (s *search) ageOf(log string) (age, error) {
-	end, meta := s.end(log), s.dir.Meta()
+func (s *logLocator) freshnessOf(log string) (logFreshness, error) {
+	end, meta := s.logEnd(log), s.dir.Meta()
 	epoch, start := end.Last.Zxid.Epoch(), dirowner.Read(log).Start
-	stoppedAt, stopIsKnown := s.dir.Stopped()
+	stoppedAt, stopIsKnown := s.dir.LastCleanStop()
 	if errors.Is(end.Err, disk.ErrTwoHistories) { // that error's advice assumes that this is the right log, which is still in question
-		end.Err = fmt.Errorf("it ends with %s, and does not fit the newest snapshot", lastWrite(log))
+		end.Err = fmt.Errorf("it ends with %s, and does not fit the newest snapshot", describeLastWrite(log))
 	}
 	switch {
 	case stopIsKnown && end.Last.Zxid > stoppedAt, !stopIsKnown && epoch > meta.Accepted:
@@ -76,15 +76,15 @@ func (s *search) ageOf(log string) (age, error) {
 	return plausible, nil
 }
 
-func (s *search) is(log string, want age) bool {
-	got, _ := s.ageOf(log)
+func (s *logLocator) hasFreshness(log string, want logFreshness) bool {
+	got, _ := s.freshnessOf(log)
 	return got == want
 }
 
-// isUnrelated reports whether a log has never been this server's. The records show only whether it belongs to another
+// isForeignLog reports whether a log has never been this server's. The records show only whether it belongs to another
 // cluster, so the stamps are needed to recognize the log of another member.
-func (s *search) isUnrelated(log string) bool {
-	if dirowner.Read(log).IsUnrelatedTo(s.stamp) || errors.Is(s.end(log).Err, wal.ErrForeign) {
+func (s *logLocator) isForeignLog(log string) bool {
+	if dirowner.Read(log).IsUnrelatedTo(s.stamp) || errors.Is(s.logEnd(log).Err, wal.ErrForeign) {
 		return true
 	}
 	// A first segment does not name its cluster, but its first record does.

@@ -14,18 +14,18 @@ import (
 // inLogDir is the path of the log in a dataLogDir.
 var inLogDir = filepath.Join("zabkeeper", "log")
 
-// wanted returns where the settings put a new log, or "" if that is inside the data directory.
-func (s *search) wanted() string {
-	if s.LogDir == "" || zkfiles.Same(s.LogDir, s.Data) || isBelow(s.LogDir, s.link) {
+// configuredLogDir returns where the settings put a new log, or "" if that is inside the data directory.
+func (s *logLocator) configuredLogDir() string {
+	if s.LogDir == "" || zkfiles.SameDirectory(s.LogDir, s.Data) || isBelow(s.LogDir, s.link) {
 		return ""
 	}
-	if zkfiles.Same(filepath.Join(s.LogDir, "zabkeeper"), s.Data) {
+	if zkfiles.SameDirectory(filepath.Join(s.LogDir, "zabkeeper"), s.Data) {
 		return ""
 	}
 	return filepath.Join(s.LogDir, inLogDir)
 }
 
-func (s *search) findLog() error {
+func (s *logLocator) findLog() error {
 	s.found.Target = linkTarget(s.link)
 	if err := s.chooseLog(); err != nil {
 		return err
@@ -35,22 +35,22 @@ func (s *search) findLog() error {
 	if err := s.checkLog(log); err != nil {
 		return err
 	}
-	if s.agrees(log) {
+	if s.isAtConfiguredPath(log) {
 		s.found.LogDir = cmp.Or(s.LogDir, s.Data)
 		return nil
 	}
 	s.found.LogDir = s.Data
 	if s.found.Target != "" {
-		s.found.LogDir = logDirOf(resolved(log))
+		s.found.LogDir = logDirOf(resolveSymlinks(log))
 	}
-	s.reportMisplaced(resolved(log))
+	s.warnOfMisplacedLog(resolveSymlinks(log))
 	return nil
 }
 
 // chooseLog decides whether the link must change, following the package comment (rule 1).
-func (s *search) chooseLog() error {
-	wanted := s.wanted()
-	if s.found.Target == "" && !exists(s.link) && !s.hasHadLog() || s.hasUselessLink() {
+func (s *logLocator) chooseLog() error {
+	wanted := s.configuredLogDir()
+	if s.found.Target == "" && !mayExist(s.link) && !s.hasHadLog() || s.hasUselessLink() {
 		// The server has never logged a record, so an empty log loses nothing.
 		return s.chooseNewLog(wanted)
 	}
@@ -58,58 +58,58 @@ func (s *search) chooseLog() error {
 		// The files stay the same. Link to the path in the settings, because the operator may delete the old path.
 		s.linkTo(wanted)
 	} else if s.hasSecondLog() {
-		if err := s.chooseOfTwo(wanted); err != nil {
+		if err := s.chooseBetweenTwoLogs(wanted); err != nil {
 			return err
 		}
 	}
-	if !s.found.Relink && !exists(s.link) {
+	if !s.found.Relink && !mayExist(s.link) {
 		// The log is missing. If the server began with an empty one, it would vote as if it had never acknowledged its
 		// writes.
-		return s.missing(cmp.Or(s.found.Target, s.link))
+		return s.missingLogError(cmp.Or(s.found.Target, s.link))
 	}
 	return nil
 }
 
-func (s *search) linkTo(target string) {
+func (s *logLocator) linkTo(target string) {
 	s.found.Target = target
 	s.found.Relink = true
 }
 
 // hasSecondLog reports whether dataLogDir has a log of this server other than the linked one.
-func (s *search) hasSecondLog() bool {
-	wanted := s.wanted()
-	return s.dir != nil && holdsLog(wanted) && !zkfiles.Same(wanted, s.link) && !s.isUnrelated(wanted)
+func (s *logLocator) hasSecondLog() bool {
+	wanted := s.configuredLogDir()
+	return s.dir != nil && containsLog(wanted) && !zkfiles.SameDirectory(wanted, s.link) && !s.isForeignLog(wanted)
 }
 
-// chooseOfTwo compares the records of the linked log, which may be missing, with those in dataLogDir.
-func (s *search) chooseOfTwo(wanted string) error {
-	if s.found.Target == "" && !exists(s.link) {
+// chooseBetweenTwoLogs compares the records of the linked log, which may be missing, with those in dataLogDir.
+func (s *logLocator) chooseBetweenTwoLogs(wanted string) error {
+	if s.found.Target == "" && !mayExist(s.link) {
 		// The data directory has neither a log nor a link, so the log in dataLogDir is the only candidate. If there is a sign
 		// that it lacks records, it stays unlinked, and chooseLog refuses the start.
-		if _, why := s.ageOf(wanted); why == nil {
+		if _, why := s.freshnessOf(wanted); why == nil {
 			s.linkTo(wanted)
 		}
 		return nil
 	}
-	linked, named := s.end(s.link), s.end(wanted)
+	linked, named := s.logEnd(s.link), s.logEnd(wanted)
 	if linked.Contradicts(named) {
 		if owner := s.otherOwner(wanted, "log"); owner != "" && isRunning(owner) {
 			// This directory is a copy whose settings still name the log of its running original. Each keeps its own log.
 			return nil
 		}
 		// Either choice would drop the other log's writes, so the operator must decide.
-		return s.twoLogs("have different writes")
+		return s.twoLogsError("have different writes")
 	}
 	continues := named.Last.Zxid > linked.Last.Zxid
-	isEqual := named.Last == linked.Last && named.Err == nil && !s.is(s.link, behind)
-	isProven := isEqual || named.Last.Zxid >= linked.Last.Zxid && s.is(wanted, current)
+	isEqual := named.Last == linked.Last && named.Err == nil && !s.hasFreshness(s.link, behind)
+	isProven := isEqual || named.Last.Zxid >= linked.Last.Zxid && s.hasFreshness(wanted, current)
 	if isProven && s.found.Target != "" && !s.isUsedByAnother(wanted) {
 		// The new log has every record of the old one, and no other server writes to it. Only a link changes, so the old files stay.
 		s.warn("dataLogDir has changed: the server continues with the complete log in %s, and does not use %s any more", wanted, s.found.Target)
 		s.linkTo(wanted)
-	} else if continues && holdsLog(s.link) {
+	} else if continues && containsLog(s.link) {
 		// The additional records may be acknowledged writes of this server, or those of a copy. Only the operator knows.
-		return s.twoLogs("differ, and dataLogDir has the longer one")
+		return s.twoLogsError("differ, and dataLogDir has the longer one")
 	}
 	// Unless the link has changed above, the server keeps the log that it had, which checkLog still examines.
 	return nil
@@ -118,13 +118,13 @@ func (s *search) chooseOfTwo(wanted string) error {
 // chooseNewLog places the log of a server that has none. It returns an error if the data directory is new, but
 // dataLogDir already has a server's files, or the two directories seem to be swapped, because a wrong or missing mount
 // would otherwise give clients an empty tree.
-func (s *search) chooseNewLog(wanted string) error {
+func (s *logLocator) chooseNewLog(wanted string) error {
 	misplaced := filepath.Join(s.Data, inLogDir)
-	if isNew(s.Data) && (wanted != "" && !isNew(s.LogDir) || holdsLog(misplaced) && isNew(filepath.Dir(misplaced))) {
+	if isNew(s.Data) && (wanted != "" && !isNew(s.LogDir) || containsLog(misplaced) && isNew(filepath.Dir(misplaced))) {
 		return fmt.Errorf("%s has no data of a server, and seems to be swapped with the folder for the log: correct the mounts, "+
 			"or dataDir and dataLogDir. For a new server, name empty folders", s.Data)
 	}
-	if isNew(s.Data) && holdsLog(wanted) {
+	if isNew(s.Data) && containsLog(wanted) {
 		// Refuse before the link is created. If the server linked to this old log, it would do so again at every start,
 		// however often the operator emptied the data directory.
 		return fmt.Errorf("%s has the log of a server, but %s has none of that server's other data. If that is a disk of its own, "+
@@ -133,7 +133,7 @@ func (s *search) chooseNewLog(wanted string) error {
 			wanted, s.Data, s.LogDir)
 	}
 	if wanted != "" && !mayLink() {
-		wanted = "" // reportMisplaced warns that dataLogDir is not used
+		wanted = "" // warnOfMisplacedLog warns that dataLogDir is not used
 	}
 	s.found.Target = wanted
 	s.found.Relink = wanted != "" || s.hasUselessLink()
@@ -142,26 +142,26 @@ func (s *search) chooseNewLog(wanted string) error {
 
 // hasUselessLink recognizes a link whose target is a relative dataLogDir. That link leads nowhere, so no server has started with it, or
 // logged a record.
-func (s *search) hasUselessLink() bool {
+func (s *logLocator) hasUselessLink() bool {
 	text, _ := os.Readlink(s.link)
-	return strings.HasSuffix(text, inLogDir) && !filepath.IsAbs(text) && !exists(s.link) && isNew(s.Data)
+	return strings.HasSuffix(text, inLogDir) && !filepath.IsAbs(text) && !mayExist(s.link) && isNew(s.Data)
 }
 
 // isSameByAnotherName reports whether the settings name the link's target by another path, which does not lead through the link.
-func (s *search) isSameByAnotherName(target, wanted string) bool {
-	return target != "" && target != wanted && exists(wanted) && linkTarget(wanted) == "" && zkfiles.Same(target, wanted)
+func (s *logLocator) isSameByAnotherName(target, wanted string) bool {
+	return target != "" && target != wanted && mayExist(wanted) && linkTarget(wanted) == "" && zkfiles.SameDirectory(target, wanted)
 }
 
-// agrees reports whether a log is where the settings say.
-func (s *search) agrees(log string) bool {
-	wanted := s.wanted()
+// isAtConfiguredPath reports whether a log is where the settings say.
+func (s *logLocator) isAtConfiguredPath(log string) bool {
+	wanted := s.configuredLogDir()
 	switch {
 	case wanted == "":
 		return s.found.Target == "" || s.LogDir != "" && isBelow(s.LogDir, log)
-	case zkfiles.Same(log, wanted):
+	case zkfiles.SameDirectory(log, wanted):
 		return true
 	}
-	return !holdsLog(wanted) && isBelow(resolved(log), s.LogDir)
+	return !containsLog(wanted) && isBelow(resolveSymlinks(log), s.LogDir)
 }
 
 // logDirOf returns the dataLogDir that names a log.
@@ -169,32 +169,32 @@ func logDirOf(log string) string {
 	return cmp.Or(strings.TrimSuffix(log, string(filepath.Separator)+inLogDir), log)
 }
 
-func (s *search) lockFile() string {
+func (s *logLocator) lockFile() string {
 	switch {
 	case s.found.Target == "":
 		return ""
 	// Here dataLogDir is the link's target itself, because an operator made the link for ZooKeeper. The target's parent
 	// is then not the server's, so the lock file goes inside the target.
-	case s.LogDir != "" && zkfiles.Same(s.link, s.LogDir):
+	case s.LogDir != "" && zkfiles.SameDirectory(s.link, s.LogDir):
 		return filepath.Join(s.found.Target, "lock")
 	}
 	return filepath.Join(filepath.Dir(s.found.Target), "lock")
 }
 
 // checkLog returns an error if a log belongs to another server, or is outdated (rules 2 and 3 of the package comment).
-func (s *search) checkLog(log string) error {
+func (s *logLocator) checkLog(log string) error {
 	if s.dir == nil {
 		return nil // a new server has no records to lose, and the node refuses a directory that it cannot read
 	}
 	stamp := dirowner.Read(log)
 	if stamp.IsUnrelatedTo(s.stamp) {
-		return s.lost(log, fmt.Errorf("it is that of another server, whose data directory was %s", stamp.Directory))
+		return s.lostLogError(log, fmt.Errorf("it is that of another server, whose data directory was %s", stamp.Directory))
 	}
 	if stamp.Start < s.stamp.Start && !s.found.Relink && s.hasHadLog() {
 		// The log's stamp, which counts the server's starts, has missed a start. That is only a suspicion, so read the
 		// records before refusing.
-		if age, why := s.ageOf(log); age == behind {
-			return s.lost(log, why)
+		if age, why := s.freshnessOf(log); age == behind {
+			return s.lostLogError(log, why)
 		}
 	}
 	if s.found.Target == "" {
@@ -205,7 +205,7 @@ func (s *search) checkLog(log string) error {
 	}
 	if isLocked(s.found.LockFile) && !isRunning(s.Data) {
 		// Another server holds the lock. Its data directory may be invisible from here, as in another container.
-		return s.continuedBy("a server that is running", log)
+		return s.outdatedCopyError("a server that is running", log)
 	}
 	return nil
 }

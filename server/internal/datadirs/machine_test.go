@@ -32,14 +32,14 @@ type machine struct {
 	clockMs  int64
 
 	// Of the running server:
-	found Found
+	found LogLocation
 	disk  *disk.Disk
 	state *replica.State
 	end   func(clean bool)
 }
 
 func newMachine(t *testing.T) *machine {
-	root := resolved(t.TempDir())
+	root := resolveSymlinks(t.TempDir())
 	return &machine{t: t, root: root, settings: Settings{Server: 1, Data: root + "/data", LogDir: root + "/txn", ZooCfg: true}}
 }
 
@@ -52,7 +52,7 @@ func (m *machine) do(steps string) {
 			m.do("start; write " + argument + "; end")
 		case "start":
 			require.NoError(m.t, m.open())
-			require.NoError(m.t, CountStart(m.settings.Data))
+			require.NoError(m.t, IncrementBootCount(m.settings.Data))
 			if !m.follows || m.state.Zxid == 0 {
 				m.beginEpoch()
 			}
@@ -129,7 +129,7 @@ func (m *machine) open() error {
 }
 
 func (m *machine) execute(op zab.PersistOp) {
-	_, err := m.disk.Execute([]zab.PersistOp{op}, func(*zab.PersistOp) {})
+	_, err := m.disk.Persist([]zab.PersistOp{op}, func(*zab.PersistOp) {})
 	require.NoError(m.t, err)
 }
 
@@ -161,10 +161,10 @@ func (m *machine) create(path string) {
 }
 
 func (m *machine) snapshot() {
-	_, err := m.disk.Save(m.state, func() bool { return false })
+	_, err := m.disk.WriteSnapshot(m.state, func() bool { return false })
 	require.NoError(m.t, err)
-	m.disk.AskTrim()
-	_, _, err = m.disk.TrimIfAsked()
+	m.disk.RequestPurge()
+	_, _, err = m.disk.PurgeIfRequested()
 	require.NoError(m.t, err)
 }
 

@@ -17,7 +17,7 @@ const movedLog = "log.moved"
 // The old files stay. The caller holds the lock of the data directory.
 func moveLogInside(s Settings) (moved bool, err error) {
 	link, copied := filepath.Join(s.Data, "log"), filepath.Join(s.Data, movedLog)
-	if target := linkTarget(link); s.Fleeting != "" && holdsLog(target) && isBelow(target, s.Fleeting) {
+	if target := linkTarget(link); s.Fleeting != "" && containsLog(target) && isBelow(target, s.Fleeting) {
 		if _, err := Find(s); err != nil {
 			return false, nil // the caller reports why this log must not be used
 		}
@@ -28,7 +28,7 @@ func moveLogInside(s Settings) (moved bool, err error) {
 			return false, err
 		}
 	}
-	if _, err := os.Lstat(link); err == nil || !exists(copied) {
+	if _, err := os.Lstat(link); err == nil || !mayExist(copied) {
 		return false, nil
 	}
 	if err := os.Rename(copied, link); err != nil {
@@ -51,13 +51,13 @@ func copyDurably(from, to string) error {
 	entries, err := os.ReadDir(to)
 	for _, e := range entries {
 		if !e.IsDir() {
-			err = errors.Join(err, syncFile(filepath.Join(to, e.Name())))
+			err = errors.Join(err, fsyncFile(filepath.Join(to, e.Name())))
 		}
 	}
 	return errors.Join(err, vfs.OS{}.SyncDir(to), vfs.OS{}.SyncDir(filepath.Dir(to)))
 }
 
-func syncFile(name string) error {
+func fsyncFile(name string) error {
 	f, err := vfs.OS{}.OpenWrite(name)
 	if err != nil {
 		return err

@@ -58,7 +58,7 @@ func kindOf(name string) kind {
 	switch {
 	case strings.HasPrefix(name, "saved-"):
 		return operators
-	case datadir.IsOwn(name):
+	case datadir.IsServerFile(name):
 		return serversData
 	}
 	// A crash can leave the temporary name of a file.

@@ -11,7 +11,7 @@ import (
 )
 
 // open is Open for a server that ends at once.
-func open(s Settings) (Found, error) {
+func open(s Settings) (LogLocation, error) {
 	found, lock, err := Open(s)
 	if lock != nil {
 		err = lock.Close()
@@ -59,7 +59,7 @@ func TestUserWhoMayNotCreateLinks(t *testing.T) {
 		require.Equal(t, s.Data, found.LogDir)
 		require.Len(t, found.Caveats, 1)
 		log := filepath.Join(s.Data, "log")
-		require.Contains(t, found.Caveats[0], resolved(log)+", and not in dataLogDir, because this user may not")
+		require.Contains(t, found.Caveats[0], resolveSymlinks(log)+", and not in dataLogDir, because this user may not")
 		require.NoError(t, os.MkdirAll(log, 0o750))
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // Open carries out what Find decides. The server must hold the returned lock while it runs. The lock is nil if the log
 // is in the data directory.
-func Open(s Settings) (found Found, lock io.Closer, err error) {
+func Open(s Settings) (found LogLocation, lock io.Closer, err error) {
 	if !isNew(s.Data) {
 		// Lock the data directory, because a server that still runs in it could add a record after Find has compared
 		// the logs.
@@ -33,7 +33,7 @@ func Open(s Settings) (found Found, lock io.Closer, err error) {
 		return found, nil, fmt.Errorf("the log in %s cannot be used: %w", found.Target, err)
 	}
 	// Stamp before linking. In the other order, a crash could leave a link to a log whose stamp makes it look outdated.
-	err = stamp(s.Data, cmp.Or(found.Target, filepath.Join(s.Data, "log")), 0)
+	err = writeOwnerStamps(s.Data, cmp.Or(found.Target, filepath.Join(s.Data, "log")), 0)
 	if err == nil && found.Relink {
 		err = relink(s.Data, found.Target)
 	}
@@ -43,7 +43,7 @@ func Open(s Settings) (found Found, lock io.Closer, err error) {
 	return found, lock, err
 }
 
-func (f Found) lockLog() (io.Closer, error) {
+func (f LogLocation) lockLog() (io.Closer, error) {
 	if f.Target == "" {
 		return nil, nil
 	}
@@ -79,16 +79,18 @@ func relink(data, target string) error {
 	return vfs.OS{}.SyncDir(data)
 }
 
-// CountStart raises the count of starts in the stamps (see the package comment), so that a later start recognizes
+// IncrementBootCount raises the count of starts in the stamps (see the package comment), so that a later start recognizes
 // earlier copies of the log as outdated. Call it when the start has succeeded, before the first record is logged.
-func CountStart(data string) error { return stamp(data, filepath.Join(data, "log"), 1) }
+func IncrementBootCount(data string) error {
+	return writeOwnerStamps(data, filepath.Join(data, "log"), 1)
+}
 
 var writeStamps = dirowner.Write // tests replace it, because they cannot fill a disk without root
 
-// stamp writes the stamps, which record that the linked folders belong to the data directory. It raises their count of
+// writeOwnerStamps writes the stamps, which record that the linked folders belong to the data directory. It raises their count of
 // starts by the given number. A directory that has never had a link needs no stamps.
-func stamp(data, log string, starts uint64) error {
-	if isNew(data) == holdsLog(log) {
+func writeOwnerStamps(data, log string, starts uint64) error {
+	if isNew(data) == containsLog(log) {
 		// This is a log without its data directory, or the reverse. The node will refuse to start, and the stamps must still
 		// describe the real files when the operator has brought those back.
 		return nil
@@ -96,11 +98,11 @@ func stamp(data, log string, starts uint64) error {
 	folders := []string{log}
 	if snap := filepath.Join(data, "snap"); linkTarget(snap) != "" {
 		folders = append(folders, snap)
-	} else if dirowner.Read(data).Start == 0 && resolved(log) == filepath.Join(resolved(data), "log") || !exists(log) {
+	} else if dirowner.Read(data).Start == 0 && resolveSymlinks(log) == filepath.Join(resolveSymlinks(data), "log") || !mayExist(log) {
 		return nil
 	}
-	err := writeStamps(resolved(data), folders, starts)
-	if err != nil && !vfs.LacksSpace(err) { // a server must start on a full disk
+	err := writeStamps(resolveSymlinks(data), folders, starts)
+	if err != nil && !vfs.IsDiskFull(err) { // a server must start on a full disk
 		return fmt.Errorf("data directory: %w", err)
 	}
 	return nil

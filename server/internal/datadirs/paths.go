@@ -17,23 +17,23 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/zkfiles"
 )
 
-// exists reports whether a path exists, following links. A path that this user may not access counts as existing, so
+// mayExist reports whether a path exists, following links. A path that this user may not access counts as existing, so
 // that the node reports the missing permission.
-func exists(name string) bool {
+func mayExist(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil || errors.Is(err, fs.ErrPermission)
 }
 
 // isNew reports whether no server has used a data directory.
-func isNew(data string) bool { return !exists(filepath.Join(data, datadir.IdentityFile)) }
+func isNew(data string) bool { return !mayExist(filepath.Join(data, datadir.IdentityFile)) }
 
 func isLocked(file string) bool { return vfs.OS{}.IsLocked(file) }
 
 func isRunning(data string) bool { return isLocked(filepath.Join(data, "lock")) }
 
-func holdsLog(dir string) bool {
+func containsLog(dir string) bool {
 	entries, _ := os.ReadDir(dir) // a later step reports why it cannot be read
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "log.") && datadir.IsOwn(e.Name()) })
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), "log.") && datadir.IsServerFile(e.Name()) })
 }
 
 // mayLink reports whether this process may create symbolic links. Windows allows that only to administrators, or in
@@ -56,12 +56,12 @@ func linkTarget(name string) string {
 	case filepath.IsAbs(target):
 		return target
 	}
-	return filepath.Join(resolved(filepath.Dir(name)), target)
+	return filepath.Join(resolveSymlinks(filepath.Dir(name)), target)
 }
 
-// resolved returns the path with all symbolic links resolved. If the file does not exist, it returns the path
+// resolveSymlinks returns the path with all symbolic links resolved. If the file does not exist, it returns the path
 // unchanged.
-func resolved(name string) string {
+func resolveSymlinks(name string) string {
 	if path, err := filepath.EvalSymlinks(name); err == nil {
 		return path
 	}
@@ -70,7 +70,7 @@ func resolved(name string) string {
 
 // isBelow reports whether a path leads to the directory dir or to something inside it, even under another name.
 func isBelow(path, dir string) bool {
-	for ; !zkfiles.Same(path, dir); path = filepath.Dir(path) {
+	for ; !zkfiles.SameDirectory(path, dir); path = filepath.Dir(path) {
 		if path == filepath.Dir(path) {
 			return false
 		}
@@ -78,8 +78,8 @@ func isBelow(path, dir string) bool {
 	return true
 }
 
-// passesThrough reports whether path is dir or lies below it. It compares the text of the paths, and follows no links.
-func passesThrough(path, dir string) bool {
+// isPathWithin reports whether path is dir or lies below it. It compares the text of the paths, and follows no links.
+func isPathWithin(path, dir string) bool {
 	rest, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(rest)
 }

@@ -19,7 +19,7 @@ import (
 // CheckEmpty returns an error if the directories have data of zabkeeper or ZooKeeper, in which case a restore must not
 // write into them. The files of an interrupted restore do not count as data. CheckEmpty only reads.
 func CheckEmpty(settings Settings) error {
-	found, err := newSearch(settings).findData()
+	found, err := newLogLocator(settings).findData()
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
@@ -27,7 +27,7 @@ func CheckEmpty(settings Settings) error {
 		return nil
 	}
 	unmark := ""
-	if mark := filepath.Join(settings.Data, datadir.RestoringDir); exists(mark) {
+	if mark := filepath.Join(settings.Data, datadir.RestoringDir); mayExist(mark) {
 		unmark = " To continue with it, delete the folder " + mark + ", which keeps this server from starting."
 	}
 	return fmt.Errorf("nothing was restored, because there is data in %s. It may have later writes than the source, "+
@@ -36,25 +36,25 @@ func CheckEmpty(settings Settings) error {
 }
 
 // findData returns a place that has data, or "".
-func (s *search) findData() (string, error) {
-	zooKeepers, err := replace.Place{Data: s.Data, Logs: s.LogDir}.Folders()
+func (s *logLocator) findData() (string, error) {
+	zooKeepers, err := replace.DataDirs{Data: s.Data, Logs: s.LogDir}.Folders()
 	if err != nil {
 		return "", err
 	}
 	if len(zooKeepers) > 0 {
 		return zooKeepers[0], nil
 	}
-	if holdsLog(s.wanted()) && resolved(s.wanted()) != resolved(s.link) {
-		return s.wanted(), nil
+	if containsLog(s.configuredLogDir()) && resolveSymlinks(s.configuredLogDir()) != resolveSymlinks(s.link) {
+		return s.configuredLogDir(), nil
 	}
 	if datadir.CheckCreate(vfs.OS{}, s.Data) != nil { // a server has started here, or its log or snapshots are left
-		return strings.Join(folders(s.Data), " or "), nil
+		return strings.Join(dataAndLinkedDirs(s.Data), " or "), nil
 	}
 	entries, err := os.ReadDir(s.Data)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
-	isMarked := exists(filepath.Join(s.Data, datadir.RestoringDir))
+	isMarked := mayExist(filepath.Join(s.Data, datadir.RestoringDir))
 	for _, e := range entries {
 		kind := kindOf(e.Name())
 		isData := kind == serversData || kind == restoredData && !isMarked
@@ -70,8 +70,8 @@ func isEmptyFolder(name string) bool {
 	return err == nil && len(entries) == 0
 }
 
-// folders returns a data directory, and the folders to which it links.
-func folders(data string) []string {
+// dataAndLinkedDirs returns a data directory, and the folders to which it links.
+func dataAndLinkedDirs(data string) []string {
 	all := []string{data}
 	for _, name := range []string{"log", "snap"} {
 		if target := linkTarget(filepath.Join(data, name)); target != "" {
@@ -81,8 +81,8 @@ func folders(data string) []string {
 	return all
 }
 
-// Foreign returns the names in the data directory that belong to other programs, or to the operator's settings.
-func Foreign(settings Settings) (names []string) {
+// ForeignFiles returns the names in the data directory that belong to other programs, or to the operator's settings.
+func ForeignFiles(settings Settings) (names []string) {
 	entries, _ := os.ReadDir(settings.Data) // CheckEmpty reports why it cannot be read
 	for _, e := range entries {
 		if isForeign(settings, e) {
@@ -102,13 +102,13 @@ func isForeign(settings Settings, e fs.DirEntry) bool {
 	return kindOf(e.Name()) == foreign && !hasTheLog
 }
 
-// HandOver changes the owner of the files that a restore has written into a data directory and into its linked folders.
+// ChownRestoredFiles changes the owner of the files that a restore has written into a data directory and into its linked folders.
 // The directory itself gets that owner too, unless the argument 'foreign' names files in it.
-func HandOver(data string, foreign []string, user, group int) error {
+func ChownRestoredFiles(data string, foreign []string, user, group int) error {
 	entries, err := os.ReadDir(data)
 	var names []string
 	if len(foreign) == 0 {
-		names = append(names, resolved(data))
+		names = append(names, resolveSymlinks(data))
 	}
 	for _, e := range entries {
 		name := filepath.Join(data, e.Name())
@@ -127,10 +127,10 @@ func HandOver(data string, foreign []string, user, group int) error {
 			names = append(names, name)
 		}
 	}
-	for _, folder := range folders(data)[1:] {
-		names = append(names, resolved(folder))
+	for _, folder := range dataAndLinkedDirs(data)[1:] {
+		names = append(names, resolveSymlinks(folder))
 		if strings.HasSuffix(folder, string(filepath.Separator)+inLogDir) {
-			names = append(names, resolved(filepath.Dir(folder)))
+			names = append(names, resolveSymlinks(filepath.Dir(folder)))
 			names = append(names, serverFilesIn(filepath.Dir(folder))...) // the log's lock file is there
 		}
 	}
@@ -144,7 +144,7 @@ func HandOver(data string, foreign []string, user, group int) error {
 func serverFilesIn(folder string) (names []string) {
 	entries, _ := os.ReadDir(folder) // the server reports an unreadable folder when it starts
 	for _, e := range entries {
-		if datadir.IsOwn(e.Name()) || e.Name() == "lock" || e.Name() == dirowner.File {
+		if datadir.IsServerFile(e.Name()) || e.Name() == "lock" || e.Name() == dirowner.File {
 			names = append(names, filepath.Join(folder, e.Name()))
 		}
 	}

@@ -61,5 +61,5 @@ func TestRefusalNamesTheMark(t *testing.T) {
 func TestForeignFiles(t *testing.T) {
 	data := t.TempDir()
 	createFiles(t, data, "myid", "saved-1/meta", "snap/lost+found/1", "txlog/lock", "log/syslog", "dpkg/status")
-	require.Equal(t, []string{"dpkg", "log"}, Foreign(Settings{Data: data, LogDir: filepath.Join(data, "txlog")}))
+	require.Equal(t, []string{"dpkg", "log"}, ForeignFiles(Settings{Data: data, LogDir: filepath.Join(data, "txlog")}))
 }

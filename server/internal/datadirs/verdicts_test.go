@@ -89,7 +89,7 @@ var (
 
 // verdict tries a start. It also returns the first command that the server prints.
 func (m *machine) verdict() (verdict, command string) {
-	_, predicted := Predict(m.settings)
+	_, predicted := FindDryRun(m.settings)
 	err := m.open()
 	var message string
 	if err != nil {
@@ -98,7 +98,7 @@ func (m *machine) verdict() (verdict, command string) {
 	} else {
 		m.end(!m.crashes)
 		message = strings.Join(m.found.Caveats, " ")
-		verdict = fmt.Sprintf("serves %v from %s", m.writes(), resolved(m.settings.Data+"/log"))
+		verdict = fmt.Sprintf("serves %v from %s", m.writes(), resolveSymlinks(m.settings.Data+"/log"))
 		verdict += strings.Repeat(", with a caveat", len(m.found.Caveats)) + strings.Repeat(", with a warning", len(m.found.Warnings))
 	}
 	if (predicted == nil) != (err == nil) {

@@ -51,7 +51,7 @@ func ClientDialer(c *config.Config) (client.Dialer, error) {
 
 // ProbeDialer returns how a health check on this machine connects to a server that accepts only TLS.
 func ProbeDialer(c *config.Config) (client.Dialer, error) {
-	certs, err := (&Keys{Config: c, Log: zerolog.Nop()}).forClients(c.TLS.Dialing(), nil)
+	certs, err := (&Keys{Config: c, Log: zerolog.Nop()}).certificatesForClients(c.TLS.Dialing(), nil)
 	if err != nil {
 		return nil, err
 	}

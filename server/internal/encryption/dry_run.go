@@ -12,12 +12,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
-// DryRun tries the TLS handshakes that the server will make, with the server's own certificates. It skips files that
+// TryHandshakes tries the TLS handshakes that the server will make, with the server's own certificates. It skips files that
 // cannot be opened, because the caller reports them.
 // The other servers dial this one at the given host, which is "" if it is unknown.
-func DryRun(ctx context.Context, c *config.Config, t *config.Table, host string) (mistakes, warnings config.Problems) {
+func TryHandshakes(ctx context.Context, c *config.Config, t *config.Table, host string) (mistakes, warnings config.Problems) {
 	k := &Keys{Config: c, Log: zerolog.Nop(), Strict: true, skipped: func(why error) {
-		warnings = append(warnings, config.Problem{What: whatIsSkipped(why) + ": " + why.Error()})
+		warnings = append(warnings, config.Problem{What: describeSkipped(why) + ": " + why.Error()})
 	}}
 	var forClients []*config.Certificates // the certificates that clients see
 	if c.TLS.Enabled() {
@@ -29,7 +29,7 @@ func DryRun(ctx context.Context, c *config.Config, t *config.Table, host string)
 		}
 	}
 	for _, files := range forClients {
-		certs, err := k.forClients(files, nil)
+		certs, err := k.certificatesForClients(files, nil)
 		if err != nil {
 			continue
 		}
@@ -39,10 +39,10 @@ func DryRun(ctx context.Context, c *config.Config, t *config.Table, host string)
 		}
 	}
 	serverTLS := &c.ServerTLS
-	if !serverTLS.Enabled && !serverTLS.Unified || serverTLS.SecretFile != "" || !hasPortsForServers(t) {
+	if !serverTLS.Enabled && !serverTLS.Unified || serverTLS.SecretFile != "" || !hasPeerPorts(t) {
 		return mistakes, warnings
 	}
-	certs, err := k.forServers(serverTLS, t)
+	certs, err := k.certificatesForPeers(serverTLS, t)
 	if err != nil {
 		return mistakes, warnings
 	}
@@ -70,7 +70,7 @@ const reloadDryRunTimeout = time.Second
 func HandshakeWarnings(c *config.Config, t *config.Table, host string) (texts []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), reloadDryRunTimeout)
 	defer cancel()
-	mistakes, _ := DryRun(ctx, c, t, host)
+	mistakes, _ := TryHandshakes(ctx, c, t, host)
 	if ctx.Err() != nil { // a timeout says nothing about the files
 		return nil
 	}

@@ -41,9 +41,9 @@ const (
 	ByHostOrAny
 )
 
-// Use completes the settings with the directory or the secret that --tls names. t is nil as long as the node table is unknown;
+// ApplyTo completes the settings with the directory or the secret that --tls names. t is nil as long as the node table is unknown;
 // the server's own certificate is then provisional.
-func (f Flag) Use(c *config.Config, t *config.Table) {
+func (f Flag) ApplyTo(c *config.Config, t *config.Table) {
 	if f.Path == "" {
 		return
 	}
@@ -51,12 +51,12 @@ func (f Flag) Use(c *config.Config, t *config.Table) {
 	// In the first step of enabling TLS, a server accepts TLS connections but does not dial with TLS, because the other
 	// servers may not accept it yet.
 	firstStep := s.Unified && !s.Enabled
-	s.Enabled = hasPortsForServers(t) && !firstStep
-	if f.namesSecret() {
+	s.Enabled = hasPeerPorts(t) && !firstStep
+	if f.namesSecretFile() {
 		s.SecretFile = f.Path
 		return
 	}
-	files := certificates.InDirectory(f.Path, f.serverFile(c.ID, t))
+	files := certificates.InDirectory(f.Path, f.ownCertificateFile(c.ID, t))
 	for _, use := range []*config.Certificates{&s.Certificates, &c.TLS.Certificates} {
 		use.Certificate, use.Key, use.Trusted = f.Staged.Path(files.Certificate), f.Staged.Path(files.Key), f.Staged.Path(files.Trusted)
 		use.Password, use.PasswordFile, use.TrustedPassword, use.TrustedPasswordFile = "", "", "", "" // they were for the old files
@@ -65,24 +65,24 @@ func (f Flag) Use(c *config.Config, t *config.Table) {
 	s.VersionMin, s.Clients = "1.3", "need"
 	c.TLS.Unified = c.TLS.Unified || c.TLS.UnifiedIgnored
 	c.TLS.RequiredRemotely = !c.TLS.Unified
-	c.TLS.Clients = clientsWithDirectory(&c.TLS)
+	c.TLS.Clients = clientTLSModeForDirectory(&c.TLS)
 	c.X509.Enabled = true
 }
 
-// hasPortsForServers returns false for a server that runs without a node table. Only programs on the same machine can
+// hasPeerPorts returns false for a server that runs without a node table. Only programs on the same machine can
 // follow such a server. It returns true if t is nil, which means that the table is not known yet.
-func hasPortsForServers(t *config.Table) bool {
-	return t == nil || len(t.Rows) > 1 || t.Rows[0].ServerPort != 0
+func hasPeerPorts(t *config.Table) bool {
+	return t == nil || len(t.Rows) > 1 || t.Rows[0].ElectionPort != 0
 }
 
-// namesSecret reports whether --tls names a file, not a directory.
-func (f Flag) namesSecret() bool {
+// namesSecretFile reports whether --tls names a file, not a directory.
+func (f Flag) namesSecretFile() bool {
 	info, err := os.Stat(f.Path)
 	return err == nil && info.Mode().IsRegular()
 }
 
-// serverFile chooses among the certificates that 'zabkeeper cert' has written.
-func (f Flag) serverFile(id uint32, t *config.Table) string {
+// ownCertificateFile chooses among the certificates that 'zabkeeper cert' has written.
+func (f Flag) ownCertificateFile(id uint32, t *config.Table) string {
 	numbered := filepath.Join(f.Path, certificates.ServerFile(id))
 	if t == nil || t.Row(id) == nil {
 		return cmp.Or(certificates.AnyServerFile(f.Path), numbered)
@@ -97,9 +97,9 @@ func (f Flag) serverFile(id uint32, t *config.Table) string {
 	return cmp.Or(file, numbered)
 }
 
-// clientsWithDirectory returns the value of tls.clients for a server with --tls DIRECTORY. Client certificates (mTLS)
+// clientTLSModeForDirectory returns the value of tls.clients for a server with --tls DIRECTORY. Client certificates (mTLS)
 // are optional then, unless the settings file requires them and a port demands TLS.
-func clientsWithDirectory(t *config.TLS) string {
+func clientTLSModeForDirectory(t *config.TLS) string {
 	if t.ClientsSet && t.Clients == "need" && (t.DemandedOfOthers() || t.Address != "") {
 		return "need"
 	}
@@ -107,7 +107,7 @@ func clientsWithDirectory(t *config.TLS) string {
 }
 
 // Prepare adapts the settings from the file to --tls, and warns about the settings that --tls makes ineffective.
-// Call it once, before Use overwrites them.
+// Call it once, before ApplyTo overwrites them.
 func (f Flag) Prepare(c *config.Config) config.Problems {
 	if f.Path == "" {
 		return nil
@@ -117,10 +117,10 @@ func (f Flag) Prepare(c *config.Config) config.Problems {
 	if s := &c.ServerTLS; s.Unified && (s.Certificate != "" || s.SecretFile != "") {
 		s.Enabled = true
 	}
-	if f.namesSecret() {
-		return f.replacedFiles(c)
+	if f.namesSecretFile() {
+		return f.overriddenFileWarnings(c)
 	}
-	return slices.Concat(f.replacedFiles(c), dropUnknownCiphers("tls", &c.TLS.Certificates),
+	return slices.Concat(f.overriddenFileWarnings(c), dropUnknownCiphers("tls", &c.TLS.Certificates),
 		dropUnknownCiphers("server_tls", &c.ServerTLS.Certificates))
 }
 
@@ -141,8 +141,8 @@ func dropUnknownCiphers(table string, c *config.Certificates) (warnings config.P
 	return warnings
 }
 
-// replacedFiles warns of the files in the settings that --tls replaces.
-func (f Flag) replacedFiles(c *config.Config) (warnings config.Problems) {
+// overriddenFileWarnings warns of the files in the settings that --tls replaces.
+func (f Flag) overriddenFileWarnings(c *config.Config) (warnings config.Problems) {
 	warn := func(key, file string) {
 		if file != "" {
 			warnings = append(warnings, config.Problem{Value: key + " = " + file, What: "ignored, because --tls names the files",
@@ -153,7 +153,7 @@ func (f Flag) replacedFiles(c *config.Config) (warnings config.Problems) {
 	warn("server_tls.trusted", c.ServerTLS.Trusted)
 	warn("server_tls.dial_certificate", c.ServerTLS.DialCertificate)
 	warn("server_tls.accept_trusted", c.ServerTLS.AcceptTrusted)
-	if f.namesSecret() {
+	if f.namesSecretFile() {
 		warn("server_tls.secret_file", c.ServerTLS.SecretFile)
 	} else {
 		warn("tls.certificate", c.TLS.Certificate)
@@ -164,12 +164,12 @@ func (f Flag) replacedFiles(c *config.Config) (warnings config.Problems) {
 	return warnings
 }
 
-// Check returns an error if --tls names nothing that this server can use. Call it after Use.
+// Check returns an error if --tls names nothing that this server can use. Call it after ApplyTo.
 func (f Flag) Check(c *config.Config, t *config.Table) error {
 	switch {
 	case f.Path == "", c.TextOnly:
 		return nil
-	case f.namesSecret():
+	case f.namesSecretFile():
 		text, err := textfile.Read(f.Path)
 		if err != nil && !errors.Is(err, textfile.ErrNUL) { // certificates.FromSecret has better advice for that
 			return fmt.Errorf("--tls: %w", err)

@@ -38,7 +38,7 @@ func TestFlagTLS(t *testing.T) {
 		c := config.Defaults()
 		c.ID = test.id
 		f := Flag{Path: test.tls, Choice: test.choice}
-		f.Use(c, table)
+		f.ApplyTo(c, table)
 		err := f.Check(c, table)
 		if test.fail != "" {
 			if err == nil || !strings.Contains(err.Error(), test.fail) {
@@ -77,7 +77,7 @@ func TestCommandTakesAnyServersCertificate(t *testing.T) {
 		c := config.Defaults()
 		c.ID = 2000000000
 		f := Flag{Path: dir, Choice: ByHostOrAny}
-		f.Use(c, table)
+		f.ApplyTo(c, table)
 		require.NoError(t, f.Check(c, table))
 		require.Equal(t, filepath.Join(dir, file), c.ServerTLS.Certificate)
 	}

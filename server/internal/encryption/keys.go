@@ -40,7 +40,7 @@ func (k *Keys) Apply(o *node.Options, t *config.Table) error {
 	c := k.Config
 	o.Certificates = k.expiries
 	if c.TLS.Enabled() {
-		certs, err := k.forClientPort(k.checkClientHosts)
+		certs, err := k.clientPortCertificates(k.checkClientHosts)
 		if err != nil {
 			return fmt.Errorf("TLS for clients: %w", err)
 		}
@@ -56,7 +56,7 @@ func (k *Keys) Apply(o *node.Options, t *config.Table) error {
 	if !s.Enabled && !s.Unified {
 		return nil
 	}
-	certs, err := k.forServers(s, t)
+	certs, err := k.certificatesForPeers(s, t)
 	if err != nil {
 		return fmt.Errorf("TLS between servers: %w", err)
 	}
@@ -89,25 +89,25 @@ func (k *Keys) HTTPS(h *config.HTTPS) (node.HTTPS, error) {
 	if h.Address == "" {
 		return node.HTTPS{}, nil
 	}
-	certs, err := k.forClients(h.Effective(k.Config.TLS.Accepting()), nil)
+	certs, err := k.certificatesForClients(h.Effective(k.Config.TLS.Accepting()), nil)
 	if err != nil {
 		return node.HTTPS{}, fmt.Errorf("TLS for %s: %w", h.Address, err)
 	}
 	return node.HTTPS{Address: h.Address, Wrap: certs.Listener}, nil
 }
 
-// forClientPort opens the certificates of [tls], for both roles.
-func (k *Keys) forClientPort(changes ...func(*certificates.Options)) (*certificates.Manager, error) {
+// clientPortCertificates opens the certificates of [tls], for both roles.
+func (k *Keys) clientPortCertificates(changes ...func(*certificates.Options)) (*certificates.Manager, error) {
 	t := &k.Config.TLS
 	if t.Differ() {
-		return k.forClients(t.Accepting(), t.Dialing(), changes...)
+		return k.certificatesForClients(t.Accepting(), t.Dialing(), changes...)
 	}
-	return k.forClients(&t.Certificates, nil, changes...)
+	return k.certificatesForClients(&t.Certificates, nil, changes...)
 }
 
-// forClients opens certificates that clients see. An expired one does not keep the server from starting, because the
+// certificatesForClients opens certificates that clients see. An expired one does not keep the server from starting, because the
 // cluster and other clients may need it.
-func (k *Keys) forClients(c, dialing *config.Certificates, changes ...func(*certificates.Options)) (*certificates.Manager, error) {
+func (k *Keys) certificatesForClients(c, dialing *config.Certificates, changes ...func(*certificates.Options)) (*certificates.Manager, error) {
 	return k.loadCertificates(c, dialing, func(o *certificates.Options) {
 		for _, change := range changes {
 			change(o)
@@ -135,7 +135,7 @@ func (k *Keys) checkClientHosts(o *certificates.Options) {
 	}
 }
 
-func (k *Keys) forServers(s *config.ServerTLS, t *config.Table) (*certificates.Manager, error) {
+func (k *Keys) certificatesForPeers(s *config.ServerTLS, t *config.Table) (*certificates.Manager, error) {
 	if s.SecretFile != "" {
 		return certificates.FromSecret(s.SecretFile, logReload(s.SecretFile, k.Log))
 	}
@@ -146,7 +146,7 @@ func (k *Keys) forServers(s *config.ServerTLS, t *config.Table) (*certificates.M
 	}
 	return k.loadCertificates(s.Accepting(), dialing, func(o *certificates.Options) {
 		if s.CheckHosts {
-			o.CheckClient = servers.checkCaller
+			o.CheckClient = servers.checkPeerCertificate
 		}
 		o.AnyHost = !s.VerifyHost
 		o.ByAddress = s.ByAddress
@@ -186,21 +186,21 @@ func (k *Keys) options(c *config.Certificates, change func(*certificates.Options
 		VersionMin:      c.Version(),
 		Ciphers:         c.CipherSuites(),
 		Changed:         logReload(c.Certificate, k.Log),
-		Skipped:         k.skip,
+		Skipped:         k.warnSkipped,
 	}
 	change(&o)
 	return o, err
 }
 
-func (k *Keys) skip(why error) {
+func (k *Keys) warnSkipped(why error) {
 	if k.skipped != nil {
 		k.skipped(why)
 		return
 	}
-	k.Log.Warn().Err(why).Msg(whatIsSkipped(why))
+	k.Log.Warn().Err(why).Msg(describeSkipped(why))
 }
 
-func whatIsSkipped(why error) string {
+func describeSkipped(why error) string {
 	if errors.Is(why, certificates.ErrRevocationList) {
 		return "the revocation list in the trust store has no effect"
 	}

@@ -15,11 +15,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// CheckSame returns an error if this server uses TLS between servers and another server does not, or the
+// CheckPeersAgreeOnTLS returns an error if this server uses TLS between servers and another server does not, or the
 // other way round. A failed connection alone does not show that cause to either side.
-func CheckSame(ctx context.Context, o *node.Options) error {
+func CheckPeersAgreeOnTLS(ctx context.Context, o *node.Options) error {
 	for _, m := range o.Members {
-		if m.ID == o.ID || m.LeaderAddress == "" || encryptsAlike(ctx, o, m.LeaderAddress) {
+		if m.ID == o.ID || m.LeaderAddress == "" || acceptsSameTLSMode(ctx, o, m.LeaderAddress) {
 			continue
 		}
 		encrypts, err := remote.PortSpeaksTLS(ctx, m.LeaderAddress)
@@ -38,9 +38,9 @@ func CheckSame(ctx context.Context, o *node.Options) error {
 	return nil
 }
 
-// encryptsAlike reports whether a port accepts this server's kind of connection, plain or TLS. Call
+// acceptsSameTLSMode reports whether a port accepts this server's kind of connection, plain or TLS. Call
 // remote.PortSpeaksTLS only if it has returned false, because the other server logs that handshake as a TLS failure.
-func encryptsAlike(ctx context.Context, o *node.Options, address string) bool {
+func acceptsSameTLSMode(ctx context.Context, o *node.Options, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
 	defer cancel()
 	if o.DialPeer != nil {
@@ -68,10 +68,10 @@ const (
 // WarnOfMismatch logs a warning if a joining server finds no leader because only one side uses TLS. Members
 // need no such check, because they dial each other, and one of the two sides notices the mismatch.
 func WarnOfMismatch(o *node.Options, n *node.Node, log zerolog.Logger) {
-	if !wait.For(remote.ElectionTimeout, n.Done()) || n.Admitted() {
+	if !wait.For(remote.ElectionTimeout, n.Done()) || n.AdmittedByLeader() {
 		return
 	}
-	if err := CheckSame(context.Background(), o); err != nil {
+	if err := CheckPeersAgreeOnTLS(context.Background(), o); err != nil {
 		log.Warn().Err(err).Msg("cannot connect to the other servers")
 	}
 }

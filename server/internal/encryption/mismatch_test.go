@@ -38,9 +38,9 @@ func TestOtherEncryption(t *testing.T) {
 		}()
 		o := node.Options{ID: 1, Members: []engine.Member{{ID: 1, LeaderAddress: "127.0.0.1:1"}, {ID: 2, LeaderAddress: "127.0.0.1:1"},
 			{ID: 3, LeaderAddress: l.Addr().String()}}}
-		plain := CheckSame(t.Context(), &o)
+		plain := CheckPeersAgreeOnTLS(t.Context(), &o)
 		o.DialPeer = func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-		secure := CheckSame(t.Context(), &o)
+		secure := CheckPeersAgreeOnTLS(t.Context(), &o)
 		wrong, right := plain, secure
 		if !encrypts {
 			wrong, right = secure, plain
@@ -71,7 +71,7 @@ func TestProbeOfEncryptionIsNoFailureForTheOtherServer(t *testing.T) {
 		var refusals refusalCounter
 		other, err := peer.Start(peer.Options{Self: 2, LeaderListener: l, Handler: &refusals})
 		require.NoError(t, err)
-		require.NoError(t, CheckSame(t.Context(), &o))
+		require.NoError(t, CheckPeersAgreeOnTLS(t.Context(), &o))
 		require.NoError(t, other.Close())
 		require.Zero(t, refusals.count.Load(), "with TLS: %t", encrypts)
 	}
@@ -83,7 +83,7 @@ type refusalCounter struct {
 	count atomic.Int32
 }
 
-func (r *refusalCounter) PeerHello(peer.Hello) { r.count.Add(1) }
+func (r *refusalCounter) OnPeerHello(peer.Hello) { r.count.Add(1) }
 
 func listenLoopback(t *testing.T) net.Listener {
 	t.Helper()

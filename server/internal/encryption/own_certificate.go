@@ -38,7 +38,7 @@ func WithOwnCertificate(ctx context.Context, c *config.Config, cluster remote.Cl
 	if dial == nil {
 		return cluster, nil
 	}
-	encrypted := Through(dial, cluster)
+	encrypted := WithDialer(dial, cluster)
 	for _, address := range cluster.Addresses() {
 		var self *remote.Self
 		if self, err = encrypted.Asker().Self(ctx, address); err != nil {
@@ -52,8 +52,8 @@ func WithOwnCertificate(ctx context.Context, c *config.Config, cluster remote.Cl
 	return cluster, err
 }
 
-// Through returns the same cluster, reached with a dialer that presents a server's certificate.
-func Through(dial client.Dialer, cluster remote.Cluster) remote.Cluster {
+// WithDialer returns the same cluster, reached with a dialer that presents a server's certificate.
+func WithDialer(dial client.Dialer, cluster remote.Cluster) remote.Cluster {
 	return encryptedCluster{cluster, dial}
 }
 

@@ -24,14 +24,14 @@ func TestCertificatesOfServers(t *testing.T) {
 		"app.prod.svc":              false,
 	} {
 		cert := &x509.Certificate{DNSNames: []string{name}}
-		if err := inSet.checkCaller(cert, "10.0.0.9:1"); (err == nil) != want {
+		if err := inSet.checkPeerCertificate(cert, "10.0.0.9:1"); (err == nil) != want {
 			t.Errorf("a caller with %s: got %v", name, err)
 		}
 	}
-	if inSet.checkCaller(&x509.Certificate{Subject: pkix.Name{CommonName: "client"}}, "10.0.0.9:1") == nil {
+	if inSet.checkPeerCertificate(&x509.Certificate{Subject: pkix.Name{CommonName: "client"}}, "10.0.0.9:1") == nil {
 		t.Error("a client's certificate counts as a server's")
 	}
-	if onMachines.checkCaller(&x509.Certificate{DNSNames: []string{"zk-4.zk-servers.prod.svc"}}, "10.0.0.9:1") == nil {
+	if onMachines.checkPeerCertificate(&x509.Certificate{DNSNames: []string{"zk-4.zk-servers.prod.svc"}}, "10.0.0.9:1") == nil {
 		t.Error("a pod's name counts without a StatefulSet")
 	}
 }

@@ -21,13 +21,13 @@ import (
 type Files struct{ Data string }
 
 // Store writes what later starts need of a place.
-func (f Files) Store(p Place) error {
+func (f Files) Store(p Assignment) error {
 	if p.Token != "" {
 		if err := tokenFile.write(f.Data, []byte(p.Token)); err != nil {
 			return err
 		}
 	}
-	return tableFile.write(f.Data, p.Table())
+	return tableFile.write(f.Data, p.TableText())
 }
 
 // Table returns the stored node table, or nil if there is none. Its first line is the server's own.
@@ -40,7 +40,7 @@ func (f Files) Table() (*config.Table, error) {
 		return nil, nil
 	}
 	if _, invalid := errors.AsType[config.Problems](err); invalid {
-		return nil, fmt.Errorf("%w\nthis server wrote that file when it joined; to join again, delete %s", err, f.Tables())
+		return nil, fmt.Errorf("%w\nthis server wrote that file when it joined; to join again, delete %s", err, f.DescribeTablePaths())
 	}
 	return t, err
 }
@@ -48,48 +48,48 @@ func (f Files) Table() (*config.Table, error) {
 // Token returns the stored token. If there is none, the error is fs.ErrNotExist.
 func (f Files) Token() (string, error) { return readToken(tokenFile.find(f.Data)) }
 
-// Tables names both copies of the table, for the advice to delete them.
-func (f Files) Tables() string {
-	return tableFile.pathInDataDir(f.Data) + " and " + f.TableBeside()
+// DescribeTablePaths names both copies of the table, for the advice to delete them.
+func (f Files) DescribeTablePaths() string {
+	return tableFile.pathInDataDir(f.Data) + " and " + f.TablePathOutsideDataDir()
 }
 
-// TableBeside returns the path of the table that outlasts the loss of the data directory.
-func (f Files) TableBeside() string { return tableFile.pathNextToDataDir(f.Data) }
+// TablePathOutsideDataDir returns the path of the table that outlasts the loss of the data directory.
+func (f Files) TablePathOutsideDataDir() string { return tableFile.pathNextToDataDir(f.Data) }
 
-// DirectoryBeside returns the directory that, if it exists, has the files that outlast the data directory. It is for a server that
+// DirOutsideDataDir returns the directory that, if it exists, has the files that outlast the data directory. It is for a server that
 // may not write to the data directory's parent, such as the packaged service.
-func (f Files) DirectoryBeside() string { return filepath.Clean(f.Data) + ".members" }
+func (f Files) DirOutsideDataDir() string { return filepath.Clean(f.Data) + ".members" }
 
-// CopyTableInside gives the data directory its copy of the table, if it lacks one.
-func (f Files) CopyTableInside() { tableFile.copyInside(f.Data) }
+// CopyTableIntoDataDir gives the data directory its copy of the table, if it lacks one.
+func (f Files) CopyTableIntoDataDir() { tableFile.copyIntoDataDir(f.Data) }
 
-// HasTableBeside reports whether a server has written the file TableBeside. An operator's node
+// HasTableOutsideDataDir reports whether a server has written the file TablePathOutsideDataDir. An operator's node
 // table may have the same name.
-func (f Files) HasTableBeside() bool {
-	text, err := textfile.Read(f.TableBeside())
+func (f Files) HasTableOutsideDataDir() bool {
+	text, err := textfile.Read(f.TablePathOutsideDataDir())
 	return err == nil && strings.HasSuffix(string(text), storedTableNote)
 }
 
-// RememberMembers writes the members to the file TableBeside if the server is one of several, and
+// RememberMembers writes the members to the file TablePathOutsideDataDir if the server is one of several, and
 // removes the file if it is not. An empty list means that the members are unknown.
 func (f Files) RememberMembers(id uint32, members []wire.EnsembleServer) error {
-	file := f.TableBeside()
+	file := f.TablePathOutsideDataDir()
 	own := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == id })
 	if own >= 0 && len(members) > 1 {
-		if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) && !f.HasTableBeside() {
+		if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) && !f.HasTableOutsideDataDir() {
 			return fmt.Errorf("%s is not this server's file; give it another name", file)
 		}
-		place := Place{Own: config.RowOf(&members[own]), Members: members}
-		return atomicfile.WriteFile(file, place.Table(), tableFile.mode)
+		place := Assignment{Own: config.RowOf(&members[own]), Members: members}
+		return atomicfile.WriteFile(file, place.TableText(), tableFile.mode)
 	}
-	if len(members) == 0 || !f.HasTableBeside() {
+	if len(members) == 0 || !f.HasTableOutsideDataDir() {
 		return nil
 	}
 	return os.Remove(file)
 }
 
-// Table returns the text of the server's node table: its own row, and those of the other members.
-func (p Place) Table() []byte {
+// TableText returns the text of the server's node table: its own row, and those of the other members.
+func (p Assignment) TableText() []byte {
 	t := config.Table{Rows: []config.Row{p.Own}}
 	for _, s := range p.Members {
 		if s.Number != p.Own.ID {
@@ -118,9 +118,9 @@ var (
 
 func (j storedFile) pathInDataDir(data string) string { return filepath.Join(data, "joined"+j.suffix) }
 
-// pathNextToDataDir returns a path in DirectoryBeside, unless there is no such directory, or the file exists outside of it.
+// pathNextToDataDir returns a path in DirOutsideDataDir, unless there is no such directory, or the file exists outside of it.
 func (j storedFile) pathNextToDataDir(data string) string {
-	plain, dir := filepath.Clean(data)+j.suffix, Files{Data: data}.DirectoryBeside()
+	plain, dir := filepath.Clean(data)+j.suffix, Files{Data: data}.DirOutsideDataDir()
 	if _, err := os.Stat(plain); err == nil {
 		return plain
 	}
@@ -154,9 +154,9 @@ func (j storedFile) write(data string, text []byte) error {
 	return nil
 }
 
-// copyInside copies the file into the data directory, if it is missing there. That happens after an upgrade from an
+// copyIntoDataDir copies the file into the data directory, if it is missing there. That happens after an upgrade from an
 // earlier version, and after the directory was emptied.
-func (j storedFile) copyInside(data string) {
+func (j storedFile) copyIntoDataDir(data string) {
 	if _, err := os.Stat(j.pathInDataDir(data)); err == nil {
 		return
 	}

@@ -19,12 +19,12 @@ type Ports struct {
 	clients map[string]*socket.Listener
 }
 
-// hold opens the ports of a row at the given host. If another program has taken a port since it was chosen, hold picks
+// reserve opens the ports of a row at the given host. If another program has taken a port since it was chosen, hold picks
 // a free port and updates the row. If the ports are required, because the user has named them, it returns an error
 // instead.
-func (h *Ports) hold(own *config.Row, host string, required bool) error {
+func (h *Ports) reserve(own *config.Row, host string, required bool) error {
 	h.peers = map[string]net.Listener{}
-	for _, port := range []*uint16{&own.ServerPort, &own.LeaderPort} {
+	for _, port := range []*uint16{&own.ElectionPort, &own.LeaderPort} {
 		l, err := listenPreferring(resolver.Listen, host, int(*port), required)
 		if err != nil {
 			return err
@@ -41,13 +41,13 @@ func (h *Ports) hold(own *config.Row, host string, required bool) error {
 	return nil
 }
 
-// claim opens the server_port of a stopped server, so that only one of several simultaneous starts becomes that server.
+// claimElectionPort opens the server_port of a stopped server, so that only one of several simultaneous starts becomes that server.
 // It returns false if it cannot open the port. If the row is nil, there is nothing to claim, and it returns true.
-func (h *Ports) claim(own *config.Row, host string) bool {
+func (h *Ports) claimElectionPort(own *config.Row, host string) bool {
 	if own == nil {
 		return true
 	}
-	address := addressAt(host, int(own.ServerPort))
+	address := addressAt(host, int(own.ElectionPort))
 	l, err := resolver.Listen(address)
 	if err != nil {
 		return false
@@ -56,12 +56,12 @@ func (h *Ports) claim(own *config.Row, host string) bool {
 	return true
 }
 
-// Lend passes the open ports to a node. It closes a port instead if the settings make the node listen at a different
+// PassToNode passes the open ports to a node. It closes a port instead if the settings make the node listen at a different
 // address.
-func (h *Ports) Lend(o *node.Options) {
+func (h *Ports) PassToNode(o *node.Options) {
 	o.PeerPorts = h.peers
 	for address, l := range h.peers {
-		if own := o.Own(); address != own.ServerAddress && address != own.LeaderAddress {
+		if own := o.OwnMember(); address != own.ElectionAddress && address != own.LeaderAddress {
 			_ = l.Close() // it has accepted nothing
 		}
 	}
@@ -92,7 +92,7 @@ func portOf(l net.Listener) uint16 { return l.Addr().(*net.TCPAddr).AddrPort().P
 // choosePorts sets the three ports of a row. It keeps each port open until it has all three, because the system could
 // otherwise offer the same free port twice.
 func choosePorts(own *config.Row, host string, wanted []int, required bool) error {
-	for i, chosen := range []*uint16{&own.ServerPort, &own.LeaderPort, &own.ClientPort} {
+	for i, chosen := range []*uint16{&own.ElectionPort, &own.LeaderPort, &own.ClientPort} {
 		l, err := listenPreferring(resolver.Listen, host, wanted[i], required)
 		if err != nil {
 			return err

@@ -14,10 +14,10 @@ import (
 func TestChosenPortsDiffer(t *testing.T) {
 	own := config.Row{Host: "127.0.0.1"}
 	require.NoError(t, choosePorts(&own, own.Host, []int{0, 0, 0}, false))
-	free := int(own.ServerPort)
+	free := int(own.ElectionPort)
 	require.NoError(t, choosePorts(&own, own.Host, []int{free, free, free}, false))
-	if own.ServerPort == own.LeaderPort || own.ServerPort == own.ClientPort || own.LeaderPort == own.ClientPort {
-		t.Errorf("got the ports %d, %d and %d", own.ServerPort, own.LeaderPort, own.ClientPort)
+	if own.ElectionPort == own.LeaderPort || own.ElectionPort == own.ClientPort || own.LeaderPort == own.ClientPort {
+		t.Errorf("got the ports %d, %d and %d", own.ElectionPort, own.LeaderPort, own.ClientPort)
 	}
 }
 

@@ -22,8 +22,8 @@ import (
 //
 // A "guest" is a server that has joined and follows the cluster, but has not been added as a member.
 
-// joinedBefore is a server that has joined a cluster with its default directory.
-type joinedBefore struct {
+// stoppedServer is a server that has joined a cluster with its default directory.
+type stoppedServer struct {
 	dir    string
 	row    *config.Row // nil without a stored node table
 	others []string    // the client addresses in that table
@@ -32,19 +32,19 @@ type joinedBefore struct {
 // DirectoryPrefix and the server's number make the name of a joined server's default directory.
 const DirectoryPrefix = ".zabkeeper-"
 
-// Stopped are the servers that an earlier run of the same command may have started.
-type Stopped struct {
+// StoppedServers are the servers that an earlier run of the same command may have started.
+type StoppedServers struct {
 	request Request
-	servers []joinedBefore
+	servers []stoppedServer
 }
 
 // FindStopped searches the home directory. It returns nil if it finds no such server.
-func FindStopped(r Request) *Stopped {
+func FindStopped(r Request) *StoppedServers {
 	servers := r.stoppedServers()
 	if len(servers) == 0 {
 		return nil
 	}
-	return &Stopped{request: r, servers: servers}
+	return &StoppedServers{request: r, servers: servers}
 }
 
 // Choice is the stopped server that a start continues.
@@ -54,23 +54,23 @@ type Choice struct {
 }
 
 // Choose asks the cluster which of the servers belongs to it. It may open a port of that server in 'held'.
-func (s *Stopped) Choose(ctx context.Context, contact *Contact, held *Ports) (Choice, error) {
-	servers := likeliest(s.servers, contact.Self)
-	if len(servers) > 0 && !slices.ContainsFunc(contact.Self.Ensemble(), servers[0].is) {
+func (s *StoppedServers) Choose(ctx context.Context, contact *Seed, held *Ports) (Choice, error) {
+	servers := membersOfCluster(s.servers, contact.Self)
+	if len(servers) > 0 && !slices.ContainsFunc(contact.Self.Ensemble(), servers[0].isMember) {
 		return s.request.chooseGuest(ctx, contact, servers, held), nil
 	}
 	return chooseOnly(servers)
 }
 
-// ChooseUnanswered is Choose for addresses at which no server answers. The whole cluster may be
+// ChooseWithoutCluster is Choose for addresses at which no server answers. The whole cluster may be
 // down, or the addresses are those of another one.
-func (s *Stopped) ChooseUnanswered(addresses []string) (Choice, error) {
-	return chooseOnly(slices.DeleteFunc(slices.Clone(s.servers), func(j joinedBefore) bool {
-		return !j.hasData() || !slices.ContainsFunc(addresses, j.knows)
+func (s *StoppedServers) ChooseWithoutCluster(addresses []string) (Choice, error) {
+	return chooseOnly(slices.DeleteFunc(slices.Clone(s.servers), func(j stoppedServer) bool {
+		return !j.hasData() || !slices.ContainsFunc(addresses, j.hasPeerAt)
 	}))
 }
 
-func chooseOnly(servers []joinedBefore) (Choice, error) {
+func chooseOnly(servers []stoppedServer) (Choice, error) {
 	switch len(servers) {
 	case 0:
 		return Choice{}, nil
@@ -83,11 +83,11 @@ func chooseOnly(servers []joinedBefore) (Choice, error) {
 
 // chooseGuest chooses among servers that are not members. No quorum depends on them, so if the choice is unclear, the
 // server joins as a new one.
-func (r Request) chooseGuest(ctx context.Context, contact *Contact, guests []joinedBefore, held *Ports) (c Choice) {
+func (r Request) chooseGuest(ctx context.Context, contact *Seed, guests []stoppedServer, held *Ports) (c Choice) {
 	leader := leaderOf(ctx, contact.Cluster, contact.Self)
-	var displaced, rest []joinedBefore
+	var displaced, rest []stoppedServer
 	for _, guest := range guests {
-		if r.hasLostNumber(ctx, contact.Cluster, leader, guest) {
+		if r.isIDReassigned(ctx, contact.Cluster, leader, guest) {
 			displaced = append(displaced, guest)
 		} else {
 			rest = append(rest, guest)
@@ -98,7 +98,7 @@ func (r Request) chooseGuest(ctx context.Context, contact *Contact, guests []joi
 			"move the directory aside, or a start without a running cluster needs --data", listDirectories(displaced)))
 	}
 	switch {
-	case len(rest) == 1 && (r.ID != 0 || held.claim(rest[0].row, r.listenHost(rest[0].row))):
+	case len(rest) == 1 && (r.ID != 0 || held.claimElectionPort(rest[0].row, r.listenHost(rest[0].row))):
 		c.Data = rest[0].dir
 	case len(rest) > 0:
 		c.Warnings = append(c.Warnings,
@@ -107,7 +107,7 @@ func (r Request) chooseGuest(ctx context.Context, contact *Contact, guests []joi
 	return c
 }
 
-func listDirectories(servers []joinedBefore) string {
+func listDirectories(servers []stoppedServer) string {
 	var dirs []string
 	for _, server := range servers {
 		dirs = append(dirs, server.dir)
@@ -116,7 +116,7 @@ func listDirectories(servers []joinedBefore) string {
 }
 
 // stoppedServers returns the joined servers in the home directory that do not run, and that the request does not rule out.
-func (r Request) stoppedServers() (all []joinedBefore) {
+func (r Request) stoppedServers() (all []stoppedServer) {
 	home, _ := os.UserHomeDir() // the server reports a missing home directory
 	entries, _ := os.ReadDir(home)
 	seen := map[string]bool{}
@@ -128,7 +128,7 @@ func (r Request) stoppedServers() (all []joinedBefore) {
 			continue
 		}
 		seen[name] = true
-		server := joinedBefore{dir: filepath.Join(home, name)}
+		server := stoppedServer{dir: filepath.Join(home, name)}
 		if t, err := config.LoadTable(tableFile.find(server.dir)); err == nil {
 			server.row = t.Row(uint32(id))
 			for _, row := range t.Rows {
@@ -136,25 +136,25 @@ func (r Request) stoppedServers() (all []joinedBefore) {
 			}
 		}
 		runs := vfs.OS{}.IsLocked(filepath.Join(server.dir, "lock"))
-		if !runs && (server.row == nil || r.Allows(server.row)) {
+		if !runs && (server.row == nil || r.MatchesRow(server.row)) {
 			all = append(all, server)
 		}
 	}
 	return all
 }
 
-// likeliest returns the stopped servers that are members of the contacted server's cluster. If none is a member, it
+// membersOfCluster returns the stopped servers that are members of the contacted server's cluster. If none is a member, it
 // returns those that are guests of that cluster. A guest may have left a directory behind at each restart,
 // so of several guests with the same address, only the newest counts.
-func likeliest(stopped []joinedBefore, contact *remote.Self) []joinedBefore {
-	var members, guests []joinedBefore
+func membersOfCluster(stopped []stoppedServer, contact *remote.Self) []stoppedServer {
+	var members, guests []stoppedServer
 	for _, j := range stopped {
 		// Skip only the directories of other clusters. A damaged directory stays a candidate, so that the server
 		// reports the damage when it starts.
-		if _, err := ownerOf(j.dir, contact); errors.Is(err, errOtherCluster) {
+		if _, err := serverIDOfDataDir(j.dir, contact); errors.Is(err, errOtherCluster) {
 			continue
 		}
-		if slices.ContainsFunc(contact.Ensemble(), j.is) {
+		if slices.ContainsFunc(contact.Ensemble(), j.isMember) {
 			members = append(members, j)
 		} else if j.hasData() {
 			// Only a guest with data counts. One without data was abandoned, or another process is just starting it.
@@ -164,18 +164,18 @@ func likeliest(stopped []joinedBefore, contact *remote.Self) []joinedBefore {
 	if len(members) > 0 {
 		return members
 	}
-	return slices.DeleteFunc(slices.Clone(guests), func(j joinedBefore) bool { return slices.ContainsFunc(guests, j.precedes) })
+	return slices.DeleteFunc(slices.Clone(guests), func(j stoppedServer) bool { return slices.ContainsFunc(guests, j.isSupersededBy) })
 }
 
-func (j joinedBefore) hasData() bool { return datadir.IsUsed(vfs.OS{}, j.dir) }
+func (j stoppedServer) hasData() bool { return datadir.IsUsed(vfs.OS{}, j.dir) }
 
-func (j joinedBefore) knows(address string) bool { return slices.Contains(j.others, address) }
+func (j stoppedServer) hasPeerAt(address string) bool { return slices.Contains(j.others, address) }
 
-func (j joinedBefore) is(member wire.EnsembleServer) bool {
-	return j.row != nil && member.Number == j.row.ID && member.ElectionAddress() == j.row.ServerAddress()
+func (j stoppedServer) isMember(member wire.EnsembleServer) bool {
+	return j.row != nil && member.Number == j.row.ID && member.ElectionAddress() == j.row.ElectionAddress()
 }
 
-// precedes reports whether the other server has the same address as j, and joined later.
-func (j joinedBefore) precedes(other joinedBefore) bool {
-	return j.row != nil && other.row != nil && j.row.ServerAddress() == other.row.ServerAddress() && j.row.ID < other.row.ID
+// isSupersededBy reports whether the other server has the same address as j, and joined later.
+func (j stoppedServer) isSupersededBy(other stoppedServer) bool {
+	return j.row != nil && other.row != nil && j.row.ElectionAddress() == other.row.ElectionAddress() && j.row.ID < other.row.ID
 }

@@ -11,13 +11,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// hasLostNumber reports whether the cluster has given the number of a stopped server to another one.
-func (r Request) hasLostNumber(ctx context.Context, cluster remote.Cluster, leader *remote.Self, j joinedBefore) bool {
+// isIDReassigned reports whether the cluster has given the number of a stopped server to another one.
+func (r Request) isIDReassigned(ctx context.Context, cluster remote.Cluster, leader *remote.Self, j stoppedServer) bool {
 	if j.row == nil {
 		return false
 	}
-	holder, runs := holderOf(j.row.ID, leader)
-	if holder != nil && j.is(*holder) {
+	holder, runs := serverWithID(j.row.ID, leader)
+	if holder != nil && j.isMember(*holder) {
 		return false
 	}
 	if holder != nil && runs {
@@ -34,13 +34,13 @@ func (r Request) hasLostNumber(ctx context.Context, cluster remote.Cluster, lead
 	if holder != nil {
 		return true
 	}
-	reservedFor := invitationWithNumber(ctx, cluster, j.row.ID)
+	reservedFor := invitationForID(ctx, cluster, j.row.ID)
 	return reservedFor != "" && reservedFor != given && reservedFor != stored
 }
 
-// holderOf returns the server that has the given number, or nil. That is a member, or a connected server that has
+// serverWithID returns the server that has the given number, or nil. That is a member, or a connected server that has
 // joined without being a member. The second result reports whether the leader knows that the server is running.
-func holderOf(number uint32, leader *remote.Self) (holder *wire.EnsembleServer, runs bool) {
+func serverWithID(number uint32, leader *remote.Self) (holder *wire.EnsembleServer, runs bool) {
 	servers := leader.Ensemble()
 	runs = number == leader.Number
 	for _, follower := range leader.Followers {
@@ -63,11 +63,11 @@ func invitationOf(text string, readErr error) string {
 	if readErr != nil || err != nil {
 		return ""
 	}
-	return token.Invitation()
+	return token.InvitationPath()
 }
 
-// invitationWithNumber returns the invitation for which a number is reserved; "" if there is none, or the cluster does not answer.
-func invitationWithNumber(ctx context.Context, cluster remote.Cluster, number uint32) string {
+// invitationForID returns the invitation for which a number is reserved; "" if there is none, or the cluster does not answer.
+func invitationForID(ctx context.Context, cluster remote.Cluster, number uint32) string {
 	ctx, cancel := context.WithTimeout(ctx, InviteTimeout)
 	defer cancel()
 	session, err := cluster.Connect(ctx, client.Options{ReadOnly: true})

@@ -22,7 +22,7 @@ func TestWhoHasLostItsNumber(t *testing.T) {
 		return token.String()
 	}
 	forTwo, forThree, forFour := invite(), invite(), invite()
-	row := config.Row{ID: 2, Host: "10.0.0.2", ServerPort: 1, LeaderPort: 2, ClientPort: 3}
+	row := config.Row{ID: 2, Host: "10.0.0.2", ElectionPort: 1, LeaderPort: 2, ClientPort: 3}
 	here := []string{row.Server().Line()}
 	elsewhere := []string{"server.2=10.0.0.9:1:2:participant;10.0.0.9:3"}
 	running := []wire.FollowerStatus{{Number: 2, Member: true}}
@@ -41,9 +41,9 @@ func TestWhoHasLostItsNumber(t *testing.T) {
 		{"its earlier reservation", nil, nil, forTwo, forFour, false},
 		{"its new reservation", nil, nil, forThree, forTwo, false},
 	} {
-		stopped := joinedBefore{dir: filepath.Join(t.TempDir(), "data"), row: &row}
+		stopped := stoppedServer{dir: filepath.Join(t.TempDir(), "data"), row: &row}
 		require.NoError(t, tokenFile.write(stopped.dir, []byte(test.stored)))
 		leader := &remote.Self{ServerStatus: wire.ServerStatus{Number: 1, Members: test.members, Followers: test.followers}}
-		require.Equal(t, test.want, Request{Token: GivenToken{Text: test.given}}.hasLostNumber(t.Context(), cluster, leader, stopped), test.name)
+		require.Equal(t, test.want, Request{Token: GivenToken{Text: test.given}}.isIDReassigned(t.Context(), cluster, leader, stopped), test.name)
 	}
 }

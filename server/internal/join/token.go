@@ -33,7 +33,7 @@ func Invite(ctx context.Context, c remote.Cluster, valid time.Duration) (token r
 	_, _ = rand.Read(token[:]) // never fails
 	for {
 		var answer wire.ErrorCode
-		err = createInvitation(ctx, c, session, token.Invitation(), client.CreateOptions{Mode: client.ModeTTL, TTL: valid})
+		err = createInvitation(ctx, c, session, token.InvitationPath(), client.CreateOptions{Mode: client.ModeTTL, TTL: valid})
 		refused := errors.As(err, &answer) && answer != client.ErrConnectionLoss && answer != client.ErrNotReadOnly
 		if err == nil || ctx.Err() != nil || refused {
 			break
@@ -55,8 +55,8 @@ const invitePause = 50 * time.Millisecond
 
 // createInvitation creates an invitation that lasts as long as o says.
 func createInvitation(ctx context.Context, c remote.Cluster, session *client.Client, invitation string, o client.CreateOptions) error {
-	o.ACL = append(client.ReadACL(), replica.ServersOnly())
-	if err := reserveNumber(ctx, c, session, invitation, o); err != nil {
+	o.ACL = append(client.ReadACL(), replica.SuperUserOnlyACL())
+	if err := reserveServerID(ctx, c, session, invitation, o); err != nil {
 		return err
 	}
 	_, err := session.Create(ctx, invitation, nil, o)
@@ -69,14 +69,14 @@ func createInvitation(ctx context.Context, c remote.Cluster, session *client.Cli
 // numberPath is the prefix of the paths of the znodes that reserve server numbers for invited servers.
 const numberPath = tree.PathInvitations + "number-"
 
-// reserveNumber reserves a server number for the given invitation. Without a reservation, servers that join at the same
+// reserveServerID reserves a server number for the given invitation. Without a reservation, servers that join at the same
 // time would choose the same number.
-func reserveNumber(ctx context.Context, c remote.Cluster, session *client.Client, invitation string, o client.CreateOptions) error {
+func reserveServerID(ctx context.Context, c remote.Cluster, session *client.Client, invitation string, o client.CreateOptions) error {
 	self, err := c.Asker().Self(ctx, session.Server())
 	if err != nil {
 		return err
 	}
-	for number := freeNumber(ctx, c, self); ; number++ {
+	for number := nextFreeServerID(ctx, c, self); ; number++ {
 		_, err := session.Create(ctx, fmt.Sprintf("%s%d", numberPath, number), []byte(invitation), o)
 		if !errors.Is(err, client.ErrNodeExists) {
 			return err
@@ -84,8 +84,8 @@ func reserveNumber(ctx context.Context, c remote.Cluster, session *client.Client
 	}
 }
 
-// reservedNumber returns the server number that is reserved for the given invitation, or 0 if it finds none.
-func reservedNumber(ctx context.Context, session *client.Client, invitation string) uint32 {
+// reservedServerID returns the server number that is reserved for the given invitation, or 0 if it finds none.
+func reservedServerID(ctx context.Context, session *client.Client, invitation string) uint32 {
 	dir, prefix := path.Split(numberPath)
 	names, _ := session.Children(ctx, path.Clean(dir)) // if this fails, the server chooses a number
 	for _, name := range names {
@@ -122,10 +122,10 @@ func checkToken(ctx context.Context, c remote.Cluster, token replica.Token) (num
 	if err := session.Sync(ctx, "/"); err != nil {
 		return 0, nil //nolint:nilerr // clients may not be served at the moment
 	}
-	if _, valid, err := session.Exists(ctx, token.Invitation()); err == nil && !valid {
+	if _, valid, err := session.Exists(ctx, token.InvitationPath()); err == nil && !valid {
 		return 0, replica.ErrToken
 	}
-	return reservedNumber(ctx, session, token.Invitation()), nil
+	return reservedServerID(ctx, session, token.InvitationPath()), nil
 }
 
 // GivenToken says where the user has put a token. The zero value has only TokenVariable.
@@ -139,9 +139,9 @@ func (g GivenToken) Read() (string, error) {
 	return cmp.Or(g.Text, os.Getenv(TokenVariable)), nil
 }
 
-// First returns the token of a server that joins for the first time, and the number that is reserved for it. If no
+// ForFirstJoin returns the token of a server that joins for the first time, and the number that is reserved for it. If no
 // token was given, the server invites itself, which the cluster allows to operators. If that fails, the token is "".
-func (g GivenToken) First(ctx context.Context, c remote.Cluster) (given string, number uint32, err error) {
+func (g GivenToken) ForFirstJoin(ctx context.Context, c remote.Cluster) (given string, number uint32, err error) {
 	if given, err = g.Read(); err != nil {
 		return "", 0, err
 	}

@@ -67,7 +67,7 @@ func TestInviteDuringFailures(t *testing.T) {
 	c := clusterAt{address}
 	token, err := Invite(t.Context(), c, time.Minute)
 	require.NoError(t, err)
-	if _, ok := s.Data(token.Invitation()); !ok {
+	if _, ok := s.Data(token.InvitationPath()); !ok {
 		t.Error("there is no invitation")
 	}
 }

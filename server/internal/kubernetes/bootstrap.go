@@ -19,17 +19,17 @@ import (
 // ErrScaled makes the server start again, with a node table that has a row for each current pod.
 var ErrScaled = errors.New("the number of pods has changed")
 
-// InCluster reports whether a data directory belongs to a cluster. It also returns true if the directory cannot be
+// DataDirHasCluster reports whether a data directory belongs to a cluster. It also returns true if the directory cannot be
 // read, so that the server goes on to open it, and reports the error.
-func InCluster(dir string) bool {
-	bound, err := datadir.Bound(vfs.OS{}, dir)
+func DataDirHasCluster(dir string) bool {
+	bound, err := datadir.IsBoundToCluster(vfs.OS{}, dir)
 	return bound || err != nil
 }
 
-// pods returns how many pods may have data: the desired number of replicas, or the number of running pods if that is
+// podsWithData returns how many pods may have data: the desired number of replicas, or the number of running pods if that is
 // higher.
-func (s *StatefulSet) pods(ctx context.Context) (int, error) {
-	wanted, running, err := s.scale(ctx)
+func (s *StatefulSet) podsWithData(ctx context.Context) (int, error) {
+	wanted, running, err := s.replicaCounts(ctx)
 	if err == nil && wanted == 0 {
 		err = errors.New("the StatefulSet has 0 replicas")
 	}
@@ -39,12 +39,12 @@ func (s *StatefulSet) pods(ctx context.Context) (int, error) {
 // BootstrapTable returns the node table with which a server starts. If the data directory is empty, it waits until
 // Kubernetes reports the number of pods, and adds a row for each pod that t lacks.
 func (s *StatefulSet) BootstrapTable(ctx context.Context, c *config.Config, t *config.Table) (*config.Table, error) {
-	if s == nil || InCluster(c.Data) {
+	if s == nil || DataDirHasCluster(c.Data) {
 		return t, nil
 	}
 	var warnings loglimit.Limiter
 	for {
-		pods, err := s.pods(ctx)
+		pods, err := s.podsWithData(ctx)
 		if err == nil {
 			s.bootstrapPods = pods
 			return withPods(t, c.StatefulSet, pods), nil
@@ -90,8 +90,8 @@ func (s *StatefulSet) WatchReplicas(ended <-chan struct{}, dir string) <-chan st
 	changed := make(chan struct{})
 	go func() {
 		for wait.For(replicasEvery, ended) {
-			now, err := s.pods(context.Background())
-			if InCluster(dir) {
+			now, err := s.podsWithData(context.Background())
+			if DataDirHasCluster(dir) {
 				return
 			}
 			if err == nil && now != s.bootstrapPods {

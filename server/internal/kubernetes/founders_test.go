@@ -25,9 +25,9 @@ func TestEmptyPodFoundsWithAllPods(t *testing.T) {
 		s, c, table := podOfOneReplica(t, test.pod, scaleOf(test.wanted, test.running))
 		table, err := s.BootstrapTable(t.Context(), c, table)
 		require.NoError(t, err)
-		o := nodeoptions.From(c, table, zerolog.Nop())
+		o := nodeoptions.FromConfig(c, table, zerolog.Nop())
 		last := fmt.Sprintf("zk-%d.zk-servers:3888", test.founders-1)
-		if len(o.Members) != test.founders || o.Members[len(o.Members)-1].ServerAddress != last || (o.Joining.ID != 0) != test.joins {
+		if len(o.Members) != test.founders || o.Members[len(o.Members)-1].ElectionAddress != last || (o.Joining.ID != 0) != test.joins {
 			t.Errorf("%+v: the founders are %+v, and %+v joins", test, o.Members, o.Joining)
 		}
 	}

@@ -39,7 +39,7 @@ func TestWhenAPodMustStay(t *testing.T) {
 	} {
 		began := time.Now()
 		d := podShutdown{id: 2, leaderSeen: began}
-		got := d.mustStay(test.replicas, test.failure, test.view, began.Add(test.waited))
+		got := d.reasonToKeepRunning(test.replicas, test.failure, test.view, began.Add(test.waited))
 		if (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
 			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
 		}

@@ -89,8 +89,8 @@ func open(name, account string, log zerolog.Logger) (*StatefulSet, error) {
 	}, nil
 }
 
-// scale returns the desired number of pods, and the number that currently exist.
-func (s *StatefulSet) scale(ctx context.Context) (wanted, running int, err error) {
+// replicaCounts returns the desired number of pods, and the number that currently exist.
+func (s *StatefulSet) replicaCounts(ctx context.Context) (wanted, running int, err error) {
 	var scale struct{ Spec, Status struct{ Replicas int } }
 	err = s.request(ctx, http.MethodGet, s.scaleURL, nil, &scale)
 	if e, ok := errors.AsType[*apiError](err); ok && (e.status == http.StatusUnauthorized || e.status == http.StatusForbidden) {
@@ -162,12 +162,12 @@ func (s *StatefulSet) alignMembers(n *node.Node, table *config.Table) error {
 	if err != nil || role.Role(self.Mode) != role.Leader {
 		return err
 	}
-	replicas, _, err := s.scale(ctx)
+	replicas, _, err := s.replicaCounts(ctx)
 	if err != nil {
 		return err
 	}
-	n.NameGuests(podLines(table, s.name, replicas))
-	change := membersFor(self, replicas)
+	n.AllowFutureMembers(podLines(table, s.name, replicas))
+	change := reconfigForReplicas(self, replicas)
 	change.Joining = append(change.Joining, renamedPods(self.Ensemble(), replicas, table, s.name)...)
 	if len(change.Joining)+len(change.Leaving) == 0 {
 		return nil
@@ -183,10 +183,10 @@ func (s *StatefulSet) alignMembers(n *node.Node, table *config.Table) error {
 	return err
 }
 
-// membersFor returns the reconfiguration that makes the members match the desired number of replicas. It removes the
+// reconfigForReplicas returns the reconfiguration that makes the members match the desired number of replicas. It removes the
 // members whose server numbers exceed that number, and adds each missing pod once that pod is up to date. With zero
 // replicas it changes nothing, because the cluster is only paused.
-func membersFor(self *wire.ServerStatus, replicas int) (change client.Reconfig) {
+func reconfigForReplicas(self *wire.ServerStatus, replicas int) (change client.Reconfig) {
 	version, err := strconv.ParseInt(self.Config, 16, 64)
 	change.IfConfig = version
 	if err != nil || replicas == 0 {
@@ -260,11 +260,11 @@ func AddPod(t *config.Table, set string, hosts []string) uint32 {
 func PodRow(like *config.Row, set string, id uint32) config.Row {
 	_, domain, _ := strings.Cut(like.Host, ".")
 	return config.Row{
-		ID:         id,
-		Host:       fmt.Sprintf("%s-%d.%s", set, id-1, domain),
-		ServerPort: like.ServerPort,
-		LeaderPort: like.LeaderPort,
-		ClientPort: like.ClientPort,
-		Weight:     1,
+		ID:           id,
+		Host:         fmt.Sprintf("%s-%d.%s", set, id-1, domain),
+		ElectionPort: like.ElectionPort,
+		LeaderPort:   like.LeaderPort,
+		ClientPort:   like.ClientPort,
+		Weight:       1,
 	}
 }

@@ -23,7 +23,7 @@ func TestMembersFollowTheReplicas(t *testing.T) {
 		0: {}, // a pause
 	} {
 		want.IfConfig = 0x10000000a
-		if got := membersFor(self, replicas); !reflect.DeepEqual(got, want) {
+		if got := reconfigForReplicas(self, replicas); !reflect.DeepEqual(got, want) {
 			t.Errorf("%d replicas: got %+v, want %+v", replicas, got, want)
 		}
 	}

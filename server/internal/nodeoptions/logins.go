@@ -19,8 +19,8 @@ func ClientRules(c *config.Config) wire.ClientRules {
 	return wire.ClientRules{TLS: onlyTLS, Certificate: onlyTLS && c.TLS.Clients == "need", Logins: c.EnforceAuth}
 }
 
-// Logins returns how clients can log in, except for the policy.
-func Logins(c *config.Config) (auth.Options, error) {
+// AuthOptions returns how clients can log in, except for the policy.
+func AuthOptions(c *config.Config) (auth.Options, error) {
 	o := auth.Options{
 		NoDigest:        !c.DigestEnabled,
 		DigestAlgorithm: c.DigestAlgorithm,

@@ -20,7 +20,7 @@ func TestDigestLoginsCanBeDisabled(t *testing.T) {
 	for _, enabled := range []bool{true, false} {
 		c := config.Defaults()
 		c.DigestEnabled = enabled
-		o, err := Logins(c)
+		o, err := AuthOptions(c)
 		require.NoError(t, err)
 		providers, err := auth.New(o)
 		require.NoError(t, err)
@@ -34,7 +34,7 @@ func TestDigestLoginsCanBeDisabled(t *testing.T) {
 // TestDefaultsAgree: a server inside a program behaves like one that is started without settings.
 func TestDefaultsAgree(t *testing.T) {
 	c := config.Defaults()
-	started := reflect.ValueOf(From(c, config.Standalone(1), zerolog.Nop()).WithDefaults())
+	started := reflect.ValueOf(FromConfig(c, config.Standalone(1), zerolog.Nop()).WithDefaults())
 	inside := reflect.ValueOf(node.Options{}.WithDefaults())
 	for _, f := range reflect.VisibleFields(inside.Type()) {
 		if f.Anonymous || !f.IsExported() || !f.Type.Comparable() || inside.FieldByIndex(f.Index).IsZero() {
@@ -52,7 +52,7 @@ func TestHandshakeTimeoutOfAZooCfg(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	c, table, _, err := config.Launch{}.LoadZooCfg(file)
 	require.NoError(t, err)
-	o := From(c, table, zerolog.Nop()).WithDefaults()
+	o := FromConfig(c, table, zerolog.Nop()).WithDefaults()
 	require.Equal(t, 2*time.Second, o.HandshakeTimeout)
 }
 
@@ -61,14 +61,14 @@ func TestSnapshotLimitThatEqualsItsDefaultIsSet(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, []byte("snapshot_bytes = 67108864\n"), 0o600))
 	c, err := config.Load(file)
 	require.NoError(t, err)
-	o := From(c, config.Standalone(1), zerolog.Nop())
+	o := FromConfig(c, config.Standalone(1), zerolog.Nop())
 	require.True(t, o.SnapshotBytesSet)
 	require.False(t, o.SnapshotRecordsSet)
 }
 
 func TestResultHistoryThatIsSizedKeepsItsCapacity(t *testing.T) {
 	cheap := func(c *config.Config) bool {
-		return From(c, config.Standalone(1), zerolog.Nop()).CheapResults
+		return FromConfig(c, config.Standalone(1), zerolog.Nop()).CheapResults
 	}
 	c := config.Defaults()
 	require.True(t, cheap(c))

@@ -19,7 +19,7 @@ import (
 func TestStandInAnswersOperators(t *testing.T) {
 	const line = "server.2=b:1:2:participant;b:3"
 	port := startProxy(t, wire.ServerStatus{Voter: true, Members: []string{line}}, nil, monitor.Options{Words: []string{"*"}, Conf: []string{"clientPort=1"}})
-	port.Changed(replace.Summary{Last: 0x100000002, Znodes: 7})
+	port.SetTreeSummary(replace.Summary{Last: 0x100000002, Znodes: 7})
 	leader := openUpstream("127.0.0.1:1")
 	leader.id = 2
 	admin := port.Admin("/commands")

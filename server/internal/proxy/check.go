@@ -44,10 +44,10 @@ func (e Ensemble) Check(ctx context.Context, survey *replace.Survey, clientsKnow
 		found := e.probeEligibility(ctx, row, false)
 		if found.unreachable == nil {
 			plain, encrypted = cmp.Or(plain, found.plain), cmp.Or(encrypted, found.encrypted)
-		} else if checkReachable(ctx, row.ServerAddress(), "", false) == nil {
+		} else if checkReachable(ctx, row.ElectionAddress(), "", false) == nil {
 			mistakes = append(mistakes, config.Problem{What: found.unreachable.Error(), Fix: addClientAddresses})
 		} else {
-			warnings = append(warnings, config.Problem{Value: row.ServerAddress(), Fix: "start it, and check again before you stop this one",
+			warnings = append(warnings, config.Problem{Value: row.ElectionAddress(), Fix: "start it, and check again before you stop this one",
 				What: fmt.Sprintf("server %d does not answer, so it is unknown whether it could serve this server's clients", row.ID)})
 		}
 	}

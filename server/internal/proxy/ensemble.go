@@ -24,9 +24,9 @@ type Ensemble struct {
 	TLS           *tls.Config // has this server's certificate; nil without TLS
 }
 
-// Reachable returns the line of the server with the row r. If that may leave the client port to the server's zoo.cfg, it gets
+// ReachableServerLine returns the line of the server with the row r. If that may leave the client port to the server's zoo.cfg, it gets
 // this server's port, which is usually the same in every zoo.cfg.
-func (e Ensemble) Reachable(r *config.Row) wire.EnsembleServer {
+func (e Ensemble) ReachableServerLine(r *config.Row) wire.EnsembleServer {
 	line := *r.Server()
 	if line.ClientPort != 0 || line.SecurePort != 0 && !e.hasClientPortSetting() {
 		return line
@@ -43,10 +43,10 @@ func (e Ensemble) hasClientPortSetting() bool {
 	return own != nil && own.ClientPort == 0 && !e.Config.TLS.Required
 }
 
-// ClientAddresses returns where clients connect to the server with the row r; see Reachable. Both are the same if it has only
+// ClientAddresses returns where clients connect to the server with the row r; see ReachableServerLine. Both are the same if it has only
 // a secure port. If its line has none, the result assumes this server's secureClientPort.
 func (e Ensemble) ClientAddresses(r *config.Row) (plain, encrypted string) {
-	line := e.Reachable(r)
+	line := e.ReachableServerLine(r)
 	_, port, _ := net.SplitHostPort(e.Config.TLS.Address)
 	return memberlist.Address(&line, false), cmp.Or(memberlist.SecureAddress(&line), net.JoinHostPort(r.Host, port))
 }
@@ -104,7 +104,7 @@ func (e Ensemble) probeEligibility(ctx context.Context, to *config.Row, leads bo
 	if !e.usesSecurePort(to) {
 		encrypted = plain
 	}
-	tlsOnly := memberlist.IsTLSOnly(new(e.Reachable(to)))
+	tlsOnly := memberlist.IsTLSOnly(new(e.ReachableServerLine(to)))
 	if tlsOnly && !c.TLS.Required {
 		result.plain = fmt.Errorf("server %d accepts only clients with TLS", to.ID)
 	}

@@ -29,8 +29,8 @@ func proxyWithLeader(t *testing.T, secured *tls.Config) (*Ensemble, *clientPort)
 	t.Helper()
 	port := startProxy(t, wire.ServerStatus{Voter: true}, secured, monitor.Options{Words: []string{"*"}})
 	election := uint16(listenLoopback(t).Addr().(*net.TCPAddr).Port)
-	servers := &Ensemble{TLS: secured, Config: config.Defaults(), Table: &config.Table{Rows: []config.Row{{ID: 1, Host: "localhost", ServerPort: 2},
-		{ID: 2, Host: "127.0.0.1", ServerPort: election}}}}
+	servers := &Ensemble{TLS: secured, Config: config.Defaults(), Table: &config.Table{Rows: []config.Row{{ID: 1, Host: "localhost", ElectionPort: 2},
+		{ID: 2, Host: "127.0.0.1", ElectionPort: election}}}}
 	servers.Config.ID, servers.ClientAddress = 1, port.address
 	return servers, port
 }

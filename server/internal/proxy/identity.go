@@ -10,8 +10,8 @@ import (
 // The ZooKeeper that leads sees this server's address instead of the client's. Where that would change a client's rights,
 // this server rejects the client, so that it connects to a ZooKeeper directly.
 
-// addressRights keeps clients from getting the rights of this server's address, or losing those of their own.
-type addressRights struct {
+// ipACLGuard keeps clients from getting the rights of this server's address, or losing those of their own.
+type ipACLGuard struct {
 	mu       sync.Mutex
 	networks []netip.Prefix // the networks that ACLs name
 	routes   map[*route]bool
@@ -30,7 +30,7 @@ func addressOf(a net.Addr) netip.Addr {
 
 // check disconnects the route if a network contains only one of its two addresses, and reports whether the route may
 // stay. The caller must hold a.mu.
-func (a *addressRights) check(r *route) bool {
+func (a *ipACLGuard) check(r *route) bool {
 	i := slices.IndexFunc(a.networks, func(n netip.Prefix) bool { return n.Contains(r.client) != n.Contains(r.proxied) })
 	if i >= 0 {
 		delete(a.routes, r)
@@ -40,21 +40,21 @@ func (a *addressRights) check(r *route) bool {
 }
 
 // add registers a route and reports whether it may be used. It is disconnected as soon as that changes.
-func (a *addressRights) add(r *route) bool {
+func (a *ipACLGuard) add(r *route) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.routes[r] = true
 	return a.check(r)
 }
 
-func (a *addressRights) remove(r *route) {
+func (a *ipACLGuard) remove(r *route) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.routes, r)
 }
 
 // set replaces the networks.
-func (a *addressRights) set(networks []netip.Prefix) {
+func (a *ipACLGuard) set(networks []netip.Prefix) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if slices.Equal(networks, a.networks) {

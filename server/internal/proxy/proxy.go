@@ -36,7 +36,7 @@ type Proxy struct {
 	self     wire.ServerStatus
 	tree     atomic.Pointer[replace.Summary] // nil before ZooKeeper's data is read
 	Stack    resolver.Stack
-	rights   addressRights
+	rights   ipACLGuard
 	why      atomic.Pointer[string]   // what the server is waiting for
 	leader   atomic.Pointer[upstream] // nil if there is none
 	clients  atomic.Int64             // the number of clients that are being forwarded
@@ -64,7 +64,7 @@ type clientPort struct {
 // if no ZooKeeper leads.
 func (p *Proxy) CheckUpstream() error {
 	to := p.leader.Load()
-	if to == nil || to.reached() {
+	if to == nil || to.wasReached() {
 		return nil
 	}
 	if s := to.proxyEligibility.Load(); s != nil && s.unreachable != nil {
@@ -89,10 +89,10 @@ func New(self wire.ServerStatus, o monitor.Options) *Proxy {
 		self:     self,
 		refusals: newRefusals(o.Log),
 		waiting:  make(map[*clientPort][]net.Conn),
-		rights:   addressRights{routes: make(map[*route]bool)},
+		rights:   ipACLGuard{routes: make(map[*route]bool)},
 	}
 	p.monitor = monitor.ForStandIn(o, p.status)
-	p.Report("reading ZooKeeper's data")
+	p.SetWaitReason("reading ZooKeeper's data")
 	return p
 }
 
@@ -118,14 +118,14 @@ func (p *Proxy) Listen(address string, secured *tls.Config, tlsOnly bool) error 
 	return nil
 }
 
-// Changed records a new summary of ZooKeeper's tree.
-func (p *Proxy) Changed(s replace.Summary) {
+// SetTreeSummary records a new summary of ZooKeeper's tree.
+func (p *Proxy) SetTreeSummary(s replace.Summary) {
 	p.tree.Store(&s)
 	p.rights.set(s.Networks)
 }
 
-// Report sets what the server waits for.
-func (p *Proxy) Report(why string) { p.why.Store(&why) }
+// SetWaitReason sets what the server waits for.
+func (p *Proxy) SetWaitReason(why string) { p.why.Store(&why) }
 
 // ForwardTo makes the ZooKeeper with this number serve the clients from now on; 0 means that none does.
 func (p *Proxy) ForwardTo(e Ensemble, id zxid.ServerID) { p.forwardTo(e.upstream(id)) }
@@ -187,7 +187,7 @@ func (p *clientPort) dispatch(c net.Conn) {
 	}
 	answered := secure && p.answerWithTLS(c)
 	if !answered && refusal != nil {
-		p.refusals.notEligible.note(c, refusal)
+		p.refusals.notEligible.countAndLog(c, refusal)
 	}
 }
 
@@ -205,7 +205,7 @@ func (p *clientPort) answerWithTLS(c net.Conn) bool {
 	if err := c.SetDeadline(time.Now().Add(forwardTimeout)); err != nil {
 		return true // the connection is broken, so there is no client to refuse
 	}
-	return p.answerWord(secured)
+	return p.answerFourLetterWord(secured)
 }
 
 // Close ends the proxy. It does not close the listeners whose addresses are in keepOpen, but returns them. It hands the
@@ -249,7 +249,7 @@ func (p *clientPort) run() {
 		select {
 		case p.slots <- struct{}{}:
 			go func() {
-				isClient := p.tlsOnly || !p.answer(c)
+				isClient := p.tlsOnly || !p.answerWordOrTimeOut(c)
 				<-p.slots
 				if isClient {
 					p.dispatch(c)
@@ -263,10 +263,10 @@ func (p *clientPort) run() {
 	}
 }
 
-// answer answers a four-letter word, or gives up on a connection that sends nothing. In both cases it returns true, and
+// answerWordOrTimeOut answers a four-letter word, or gives up on a connection that sends nothing. In both cases it returns true, and
 // the caller closes the connection. If the connection begins with a client's request instead, answer returns false and
 // leaves the request unread.
-func (p *clientPort) answer(c net.Conn) bool {
+func (p *clientPort) answerWordOrTimeOut(c net.Conn) bool {
 	if c.SetDeadline(time.Now().Add(firstBytesTimeout)) != nil {
 		return true
 	}
@@ -275,7 +275,7 @@ func (p *clientPort) answer(c net.Conn) bool {
 		isBroken := c.SetDeadline(time.Time{}) != nil
 		return isBroken
 	}
-	p.answerWord(c)
+	p.answerFourLetterWord(c)
 	discardInput(c)
 	return true
 }
@@ -288,14 +288,14 @@ func discardInput(c net.Conn) {
 	}
 }
 
-// answerWord reads a four-letter word, and answers it. It returns false if it has read the beginning of a client's
+// answerFourLetterWord reads a four-letter word, and answers it. It returns false if it has read the beginning of a client's
 // request instead.
-func (p *Proxy) answerWord(c net.Conn) bool {
+func (p *Proxy) answerFourLetterWord(c net.Conn) bool {
 	var first4 [4]byte
 	_, err := io.ReadFull(c, first4[:])
 	word, known := wire.FourLetterWord(first4)
 	for rest := []byte(nil); known && err == nil; {
-		reply, more := p.monitor.Word(nil, word, rest)
+		reply, more := p.monitor.AnswerFourLetterWord(nil, word, rest)
 		if more == 0 {
 			_, _ = io.WriteString(c, reply)
 			if word == "oper" {
@@ -320,7 +320,7 @@ func (p *Proxy) status() monitor.Status {
 		s.Self.Why = err.Error()
 	}
 	s.Role = engine.Role{Mode: string(role.Looking), Why: s.Self.Why}
-	if to := p.leader.Load(); to != nil && to.reached() {
+	if to := p.leader.Load(); to != nil && to.wasReached() {
 		s.Mode, s.Waiting = monitor.ReadWrite, s.Self.Why
 		s.Role = engine.Role{Mode: string(role.Follower), Phase: zab.Broadcast.String(), Leader: to.id, Epoch: s.Applied.Epoch()}
 		if !p.self.Voter {
@@ -335,7 +335,7 @@ func (p *Proxy) status() monitor.Status {
 func (p *clientPort) relay(c net.Conn, to *upstream) {
 	defer p.clients.Add(-1)
 	if p.clients.Add(1) > forwardedMax {
-		p.refusals.tooMany.note(c, nil)
+		p.refusals.tooMany.countAndLog(c, nil)
 		return
 	}
 	address := to.address
@@ -348,7 +348,7 @@ func (p *clientPort) relay(c net.Conn, to *upstream) {
 		defer context.AfterFunc(to.ctx, func() { _ = server.Close() })()
 	}
 	tracked := &replyTracker{Conn: c}
-	rejected := err == nil && !p.relayWhileEquivalent(tracked, server)
+	rejected := err == nil && !p.relayWhileRightsMatch(tracked, server)
 	_ = c.Close()
 	if rejected || err == nil && tracked.answered {
 		return
@@ -359,20 +359,20 @@ func (p *clientPort) relay(c net.Conn, to *upstream) {
 		return
 	}
 	if err != nil {
-		p.refusals.unreachable.note(c, err)
+		p.refusals.unreachable.countAndLog(c, err)
 	} else {
-		p.refusals.hungUp.note(c, nil)
+		p.refusals.hungUp.countAndLog(c, nil)
 	}
 }
 
-// relayWhileEquivalent relays as long as the ZooKeeper gives the client the same rights as on a direct connection. It
+// relayWhileRightsMatch relays as long as the ZooKeeper gives the client the same rights as on a direct connection. It
 // returns false if it has ended the connection because that is no longer so.
-func (p *Proxy) relayWhileEquivalent(c, server net.Conn) bool {
+func (p *Proxy) relayWhileRightsMatch(c, server net.Conn) bool {
 	var rejected atomic.Bool
 	r := &route{addressOf(c.RemoteAddr()), addressOf(server.LocalAddr()), func(network netip.Prefix) {
 		rejected.Store(true)
 		_ = server.Close()
-		p.refusals.otherRights.note(c, fmt.Errorf("an ACL has ip:%s", network))
+		p.refusals.otherRights.countAndLog(c, fmt.Errorf("an ACL has ip:%s", network))
 	}}
 	defer p.rights.remove(r)
 	if p.rights.add(r) {

@@ -33,7 +33,7 @@ func startProxy(t *testing.T, self wire.ServerStatus, secured *tls.Config, o mon
 
 func TestProxy(t *testing.T) {
 	port := startProxy(t, wire.ServerStatus{Number: 2, Mode: "looking"}, nil, monitor.Options{Words: []string{"srvr", "ruok"}})
-	port.Report("waiting for server 1")
+	port.SetWaitReason("waiting for server 1")
 	if s, err := client.Status(t.Context(), client.DefaultDialer, port.address); err != nil || s.Number != 2 || s.Why != "waiting for server 1" {
 		t.Errorf("got %+v, %v", s, err)
 	}
@@ -157,7 +157,7 @@ func listenLoopback(t *testing.T) net.Listener {
 // TestProbesOfAStandIn: probes and metrics work while a ZooKeeper serves the clients.
 func TestProbesOfAStandIn(t *testing.T) {
 	port := startProxy(t, wire.ServerStatus{}, nil, monitor.Options{})
-	port.Report("no leader")
+	port.SetWaitReason("no leader")
 	get := func(path string) (int, string) {
 		r := httptest.NewRecorder()
 		port.monitor.Handler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))

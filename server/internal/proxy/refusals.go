@@ -41,7 +41,7 @@ func newRefusals(log zerolog.Logger) *refusals {
 	return r
 }
 
-func (r *refusal) note(client net.Conn, err error) {
+func (r *refusal) countAndLog(client net.Conn, err error) {
 	r.count.Add(1)
 	r.log.Warn().Err(err).Stringer("client", client.RemoteAddr()).Str("metric", "connection_rejected").
 		Msg(r.message + "; for a minute, further ones are only counted")

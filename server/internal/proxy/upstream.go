@@ -40,8 +40,8 @@ func newUpstream(address string, probe func(context.Context) eligibility) *upstr
 	return u
 }
 
-// reached reports whether the ZooKeeper was found at its address.
-func (u *upstream) reached() bool {
+// wasReached reports whether the ZooKeeper was found at its address.
+func (u *upstream) wasReached() bool {
 	s := u.proxyEligibility.Load()
 	return s != nil && s.unreachable == nil
 }

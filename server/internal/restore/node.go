@@ -20,8 +20,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// openUnreachable starts a server that forms a cluster by itself, and has no sockets. Only this process can reach it.
-func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
+// openOfflineNode starts a server that forms a cluster by itself, and has no sockets. Only this process can reach it.
+func openOfflineNode(id zxid.ServerID, dir string) (*node.Node, error) {
 	const forClients, forElections, forFollowers = "unreachable:1", "unreachable:2", "unreachable:3"
 	clients, err := socket.NewListener(newSilentListener())
 	if err != nil {
@@ -30,7 +30,7 @@ func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
 	return node.Open(node.Options{
 		ID:                 id,
 		DataDir:            dir,
-		Members:            []engine.Member{{ID: id, Voter: true, ServerAddress: forElections, LeaderAddress: forFollowers}},
+		Members:            []engine.Member{{ID: id, Voter: true, ElectionAddress: forElections, LeaderAddress: forFollowers}},
 		ClientAddress:      forClients,
 		Opened:             map[string]*socket.Listener{forClients: clients},
 		PeerPorts:          map[string]net.Listener{forElections: newSilentListener(), forFollowers: newSilentListener()},
@@ -43,13 +43,13 @@ func openUnreachable(id zxid.ServerID, dir string) (*node.Node, error) {
 	})
 }
 
-// fillUnreachable lets the function 'fill' write to a server from openUnreachable, and then closes that server. If the
+// fillOfflineNode lets the function 'fill' write to a server from openOfflineNode, and then closes that server. If the
 // server fails, or its disk is full, the sessions of 'fill' are closed, because they would wait for ever.
-func fillUnreachable(n *node.Node, fill Writer) error {
+func fillOfflineNode(n *node.Node, fill Writer) error {
 	usable, stop := context.WithCancelCause(context.Background())
 	var watcher sync.WaitGroup
-	watcher.Go(func() { stop(awaitUnusable(usable, n)) })
-	err := fill(func(ctx context.Context) (*client.Client, error) { return dialUnreachable(ctx, usable, n) })
+	watcher.Go(func() { stop(awaitStorageFailure(usable, n)) })
+	err := fill(func(ctx context.Context) (*client.Client, error) { return dialOfflineNode(ctx, usable, n) })
 	if cause := context.Cause(usable); cause != nil {
 		err = cause // the error of 'fill' only says that its session has ended
 	}
@@ -58,11 +58,11 @@ func fillUnreachable(n *node.Node, fill Writer) error {
 	return errors.Join(n.Close(), err)
 }
 
-// awaitUnusable returns why the server cannot store any more, or nil once ctx has ended.
-func awaitUnusable(ctx context.Context, n *node.Node) error {
+// awaitStorageFailure returns why the server cannot store any more, or nil once ctx has ended.
+func awaitStorageFailure(ctx context.Context, n *node.Node) error {
 	poll := time.NewTicker(50 * time.Millisecond)
 	defer poll.Stop()
-	for !n.WaitsForSpace() {
+	for !n.WaitsForDiskSpace() {
 		select {
 		case <-poll.C:
 		case <-n.Done():
@@ -74,9 +74,9 @@ func awaitUnusable(ctx context.Context, n *node.Node) error {
 	return fmt.Errorf("the restore's temporary copy: %w", syscall.ENOSPC)
 }
 
-// dialUnreachable opens an operator's session with a server from openUnreachable. It waits until the server serves
+// dialOfflineNode opens an operator's session with a server from openOfflineNode. It waits until the server serves
 // clients. The waiting and the session both end with the context 'usable'.
-func dialUnreachable(ctx, usable context.Context, n *node.Node) (*client.Client, error) {
+func dialOfflineNode(ctx, usable context.Context, n *node.Node) (*client.Client, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(usable, cancel)()

@@ -16,10 +16,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/datadirs"
 )
 
-// ForeignFiles warns of the files that the restore leaves alone. They may show that --data was mistyped.
-func (t Target) ForeignFiles() config.Problems {
+// ForeignFileWarnings warns of the files that the restore leaves alone. They may show that --data was mistyped.
+func (t Target) ForeignFileWarnings() config.Problems {
 	const shownMax = 8
-	names := datadirs.Foreign(t.Directories)
+	names := datadirs.ForeignFiles(t.Directories)
 	if len(names) == 0 {
 		return nil
 	}
@@ -34,26 +34,26 @@ func (t Target) ForeignFiles() config.Problems {
 	}}
 }
 
-// futureOwner returns a function that makes the server's user the owner of the restored files, if root runs the
-// restore. Call futureOwner before the directory is created.
-func (t Target) futureOwner() (chown func() error) {
+// chownFunc returns a function that makes the server's user the owner of the restored files, if root runs the
+// restore. Call chownFunc before the directory is created.
+func (t Target) chownFunc() (chown func() error) {
 	data := t.Directories.Data
-	uid, gid, found := t.serversUser()
-	foreign := datadirs.Foreign(t.Directories)
+	uid, gid, found := t.serviceUser()
+	foreign := datadirs.ForeignFiles(t.Directories)
 	return func() error {
 		if os.Geteuid() != 0 || !found {
 			return nil
 		}
-		if err := datadirs.HandOver(data, foreign, uid, gid); err != nil {
+		if err := datadirs.ChownRestoredFiles(data, foreign, uid, gid); err != nil {
 			return fmt.Errorf("give %s to the server's user: %w", data, err)
 		}
 		return nil
 	}
 }
 
-// serversUser returns the user that will run the server: the owner of the data directory, or of its parent if the
+// serviceUser returns the user that will run the server: the owner of the data directory, or of its parent if the
 // directory is missing. If that owner is root, it returns the user that the packages create.
-func (t Target) serversUser() (uid, gid int, found bool) {
+func (t Target) serviceUser() (uid, gid int, found bool) {
 	info, err := os.Stat(t.Directories.Data)
 	if err != nil {
 		info, err = os.Stat(filepath.Dir(t.Directories.Data))
@@ -72,12 +72,13 @@ func (t Target) serversUser() (uid, gid int, found bool) {
 	return uid, gid, uidErr == nil && gidErr == nil
 }
 
-// createForAll creates a directory and its missing parents, so that the server's user can pass through them whatever root's umask is.
-func createForAll(dir string) error {
+// mkdirWorldSearchable creates a directory and its missing parents, so that the server's user can pass through them whatever
+// root's umask is.
+func mkdirWorldSearchable(dir string) error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
 		return err
 	}
-	if err := createForAll(filepath.Dir(dir)); err != nil {
+	if err := mkdirWorldSearchable(filepath.Dir(dir)); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {

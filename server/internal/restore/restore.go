@@ -37,7 +37,7 @@ type Writer func(dial func(context.Context) (*client.Client, error)) error
 // call of Fill has succeeded.
 func (t Target) Fill(fill Writer) error {
 	data := t.Directories.Data
-	chown := t.futureOwner()
+	chown := t.chownFunc()
 	lock, err := t.markRestoring()
 	if err != nil {
 		return datadirs.WithChownAdvice(err, data)
@@ -46,7 +46,7 @@ func (t Target) Fill(fill Writer) error {
 	// restore is killed.
 	err = chown()
 	if err == nil {
-		err = t.restoreMarked(fill)
+		err = t.restoreViaTemporaryNode(fill)
 	}
 	err = errors.Join(err, chown(), lock.Close())
 	if err == nil {
@@ -56,7 +56,7 @@ func (t Target) Fill(fill Writer) error {
 		err = vfs.OS{}.SyncDir(data)
 	}
 	if err != nil {
-		return fmt.Errorf("%w\nNo server starts from %s until this command has succeeded. %s", err, data, datadir.GiveRestoreUp(data))
+		return fmt.Errorf("%w\nNo server starts from %s until this command has succeeded. %s", err, data, datadir.AbortRestoreAdvice(data))
 	}
 	return nil
 }
@@ -65,7 +65,7 @@ func (t Target) Fill(fill Writer) error {
 // returns a lock that keeps other restores out.
 func (t Target) markRestoring() (io.Closer, error) {
 	data := t.Directories.Data
-	if err := createForAll(filepath.Dir(data)); err != nil {
+	if err := mkdirWorldSearchable(filepath.Dir(data)); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	if err := (vfs.OS{}).MkdirAll(data); err != nil {
@@ -94,8 +94,8 @@ func (t Target) markRestoring() (io.Closer, error) {
 	return vfs.OS{}.Lock(filepath.Join(mark, "lock"))
 }
 
-// restoreMarked fills a temporary server, and then writes its state into the data directory.
-func (t Target) restoreMarked(fill Writer) error {
+// restoreViaTemporaryNode fills a temporary server, and then writes its state into the data directory.
+func (t Target) restoreViaTemporaryNode(fill Writer) error {
 	data := t.Directories.Data
 	staging := filepath.Join(data, datadir.RestoringDir, "data")
 	if err := discardEarlierAttempt(data, staging); err != nil {
@@ -104,7 +104,7 @@ func (t Target) restoreMarked(fill Writer) error {
 	settings := t.Directories
 	settings.Restores = true
 	if settings.LogDir != "" { // datadirs.Open would create it with access only for root
-		if err := createForAll(settings.LogDir); err != nil {
+		if err := mkdirWorldSearchable(settings.LogDir); err != nil {
 			return fmt.Errorf("dataLogDir: %w", err)
 		}
 	}
@@ -115,15 +115,15 @@ func (t Target) restoreMarked(fill Writer) error {
 	if logLock != nil {
 		defer logLock.Close() //nolint:errcheck // the process ends
 	}
-	n, err := openUnreachable(t.Directories.Server, staging)
+	n, err := openOfflineNode(t.Directories.Server, staging)
 	if err == nil {
-		err = fillUnreachable(n, fill)
+		err = fillOfflineNode(n, fill)
 	}
 	// The state is in memory, so its snapshot can have the space of the temporary server's files.
 	if err = errors.Join(err, os.RemoveAll(staging)); err != nil {
 		return err
 	}
-	n.Locked(func(state *replica.State) { err = t.createRestored(state) })
+	n.WithStateLocked(func(state *replica.State) { err = t.createRestored(state) })
 	if err != nil {
 		return errors.Join(err, discardEarlierAttempt(data, staging)) // a full disk gets its space back
 	}
@@ -153,8 +153,8 @@ func (t Target) createRestored(state *replica.State) error {
 		Program:      product.SourceVersion(),
 		SegmentBytes: t.SegmentBytes,
 	}
-	directory := o.Disk()
+	directory := o.DiskOptions()
 	directory.Incarnation = members.Members[0].Incarnation
 	asNewCluster := func() error { return realms.MarkMapped(t.Directories.Data) }
-	return disk.Create(directory, &disk.Beginning{State: state, Ready: asNewCluster})
+	return disk.Create(directory, &disk.InitialContent{State: state, Ready: asNewCluster})
 }

@@ -64,9 +64,9 @@ func (s *subject) change(ctx context.Context) ([]string, error) {
 // internally, but their data directories differ, so that voter would restart with an empty directory.
 func (s *subject) checkZero(dirs []directory) error {
 	for _, dir := range dirs {
-		if row := s.table.Row(dir.number); row != nil && (row.Number() == 0) != (dir.name == "0") {
+		if row := s.table.Row(dir.number); row != nil && (row.ConfiguredID() == 0) != (dir.name == "0") {
 			return fmt.Errorf("%s:%d: server %d is the same as server %s, whose data is in %s; keep that number",
-				s.table.Name, row.Line, row.Number(), dir.name, dir.path)
+				s.table.Name, row.Line, row.ConfiguredID(), dir.name, dir.path)
 		}
 	}
 	return nil
@@ -148,7 +148,7 @@ func (s *subject) keepsVote(ctx context.Context, v voter) bool {
 	switch {
 	case row == nil:
 		return false
-	case row.ServerPort == 0 && v.host != "": // a member cannot give up its ports
+	case row.ElectionPort == 0 && v.host != "": // a member cannot give up its ports
 		return false
 	case s.isLocal(ctx, row):
 		return v.hasData
@@ -171,7 +171,7 @@ func (s *subject) checkDepartures(ctx context.Context, voters []voter) error {
 			row := s.table.Row(v.number)
 			return fmt.Errorf("%s:%d: %s is another machine, but the data of server %d is in %s; "+
 				"correct the row, or stop that server and move its directory there",
-				s.table.Name, row.Line, row.Host, row.Number(), s.data)
+				s.table.Name, row.Line, row.Host, row.ConfiguredID(), s.data)
 		}
 	}
 	return nil

@@ -122,7 +122,7 @@ func (s *subject) load(nodes string, numbers []string) (err error) {
 // row returns the row that has this number in the node table.
 func (s *subject) row(number string) (*config.Row, error) {
 	row := s.table.Row(parseNumber(number))
-	if row == nil || (row.Number() == 0) != (number == "0") {
+	if row == nil || (row.ConfiguredID() == 0) != (number == "0") {
 		return nil, fmt.Errorf("%s has no server %s", s.table.Name, number)
 	}
 	return row, nil

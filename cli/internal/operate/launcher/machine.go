@@ -51,7 +51,7 @@ func (s *subject) checkLoopback(ctx context.Context) error {
 		}
 		return fmt.Errorf("%s mixes loopback with other machines: server %d at %s could not reach server %d at %s, "+
 			"which is a loopback address here; correct line %d or line %d%s",
-			s.table.Name, remote.Number(), remote.Host, row.Number(), row.Host, remote.Line, row.Line, advice)
+			s.table.Name, remote.ConfiguredID(), remote.Host, row.ConfiguredID(), row.Host, remote.Line, row.Line, advice)
 	}
 	return nil
 }
@@ -108,7 +108,9 @@ func (s *subject) direct(ctx context.Context, rows []config.Row) *config.Table {
 	return &config.Table{Name: s.table.Name, Rows: rows}
 }
 
-func (s *subject) isNamed(row *config.Row) bool { return slices.Contains(s.own, uint(row.Number())) }
+func (s *subject) isNamed(row *config.Row) bool {
+	return slices.Contains(s.own, uint(row.ConfiguredID()))
+}
 
 // isLocal reports whether a row belongs to this machine.
 func (s *subject) isLocal(ctx context.Context, row *config.Row) bool {

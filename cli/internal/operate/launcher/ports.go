@@ -28,12 +28,12 @@ func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 		} else if !isHere(ctx, host) {
 			return nil, fmt.Errorf("%s:%d: server %d cannot run on this machine, which does not have the address %s.\n"+
 				"If others reach it there through NAT, run:\n  %s",
-				s.table.Name, row.Line, row.Number(), host, s.commandFor(fmt.Sprint(row.Number())))
+				s.table.Name, row.Line, row.ConfiguredID(), host, s.commandFor(fmt.Sprint(row.ConfiguredID())))
 		}
 		if err := s.checkEarlierID(ctx, row); err != nil {
 			return nil, err
 		}
-		for _, port := range []uint16{row.ServerPort, row.LeaderPort, row.ClientPort} {
+		for _, port := range []uint16{row.ElectionPort, row.LeaderPort, row.ClientPort} {
 			address := net.JoinHostPort(host, fmt.Sprint(port))
 			var err error
 			if port == 0 || slices.Contains(own, port) {
@@ -44,16 +44,16 @@ func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 			}
 			if errno.Is(err, syscall.EADDRINUSE) {
 				return nil, fmt.Errorf("server %d cannot start, because %s is in use; "+
-					"stop the program that has it, or name a node table with other ports", row.Number(), address)
+					"stop the program that has it, or name a node table with other ports", row.ConfiguredID(), address)
 			}
 			if err != nil {
 				return nil, fmt.Errorf("%s:%d: server %d cannot run on this machine: %w",
-					s.table.Name, row.Line, row.Number(), err)
+					s.table.Name, row.Line, row.ConfiguredID(), err)
 			}
 		}
 		if s.runsElsewhere(ctx, row) {
 			return nil, fmt.Errorf("server %d already runs at %s; name this machine's own row with --id",
-				row.Number(), row.ClientAddress())
+				row.ConfiguredID(), row.ClientAddress())
 		}
 		if row.AdminPort != 0 && !slices.Contains(own, row.AdminPort) {
 			s.checkAdminPort(ctx, row)
@@ -65,14 +65,14 @@ func (s *subject) checkPorts(ctx context.Context) ([]string, error) {
 // checkEarlierID fails if this row's port is held by a server that was started here earlier with a wrong --id. The
 // scripts would not stop that server.
 func (s *subject) checkEarlierID(ctx context.Context, row config.Row) error {
-	if !s.isNamed(&row) || slices.Contains(s.running, uint(row.Number())) {
+	if !s.isNamed(&row) || slices.Contains(s.running, uint(row.ConfiguredID())) {
 		return nil
 	}
 	for _, other := range s.table.Rows {
-		isMisplaced := slices.Contains(s.running, uint(other.Number())) && !s.isLocal(ctx, &other)
+		isMisplaced := slices.Contains(s.running, uint(other.ConfiguredID())) && !s.isLocal(ctx, &other)
 		if isMisplaced && other.ClientPort == row.ClientPort {
 			return fmt.Errorf("server %d cannot start, because this machine already runs server %d; "+
-				"if that was a mistake, run 'kill.sh %[2]d' first", row.Number(), other.Number())
+				"if that was a mistake, run 'kill.sh %[2]d' first", row.ConfiguredID(), other.ConfiguredID())
 		}
 	}
 	return nil
@@ -81,7 +81,7 @@ func (s *subject) checkEarlierID(ctx context.Context, row config.Row) error {
 // runsElsewhere reports whether the row's server already runs on another machine, which means that --id is wrong. If
 // the machines share DATA_DIR, starting it here would end the other machine's server.
 func (s *subject) runsElsewhere(ctx context.Context, row config.Row) bool {
-	if isHere(ctx, row.Host) || slices.Contains(s.running, uint(row.Number())) {
+	if isHere(ctx, row.Host) || slices.Contains(s.running, uint(row.ConfiguredID())) {
 		return false
 	}
 	servers, err := s.survey(ctx, &config.Table{Name: s.table.Name, Rows: []config.Row{row}})
@@ -92,7 +92,7 @@ func (s *subject) runsElsewhere(ctx context.Context, row config.Row) bool {
 // page.
 func (s *subject) checkAdminPort(ctx context.Context, row config.Row) {
 	if err := tryListening(ctx, fmt.Sprintf("localhost:%d", row.AdminPort)); err != nil {
-		_, _ = fmt.Fprintf(s.warnings, "warning: server %d gets no web page: %v\n", row.Number(), err)
+		_, _ = fmt.Fprintf(s.warnings, "warning: server %d gets no web page: %v\n", row.ConfiguredID(), err)
 	}
 }
 
@@ -105,7 +105,7 @@ func (s *subject) ownPorts() (ports []uint16) {
 			continue
 		}
 		if row := table.Row(parseNumber(fmt.Sprint(number))); row != nil {
-			ports = append(ports, row.ServerPort, row.LeaderPort, row.ClientPort, row.AdminPort)
+			ports = append(ports, row.ElectionPort, row.LeaderPort, row.ClientPort, row.AdminPort)
 		}
 	}
 	return ports

@@ -14,7 +14,7 @@ import (
 func (s *subject) leader(ctx context.Context) ([]string, error) {
 	servers, err := s.survey(ctx, s.direct(ctx, s.table.Rows))
 	if leader := diagnosis.Leader(servers); leader != nil {
-		return []string{fmt.Sprint(serverzero.Shown(leader.Number, s.table.HasZero()))}, nil
+		return []string{fmt.Sprint(serverzero.Shown(leader.ID, s.table.HasZero()))}, nil
 	}
 	return nil, err
 }
@@ -23,7 +23,7 @@ func (s *subject) down(ctx context.Context) (numbers []string, err error) {
 	servers, err := s.surveyChosen(ctx)
 	for _, server := range servers {
 		if !server.Answered() {
-			numbers = append(numbers, fmt.Sprint(serverzero.Shown(server.Number, s.table.HasZero())))
+			numbers = append(numbers, fmt.Sprint(serverzero.Shown(server.ID, s.table.HasZero())))
 		}
 	}
 	return numbers, err
@@ -63,7 +63,7 @@ func (s *subject) chosenWithout(property func(number uint32) bool) []string {
 
 func serves(servers []diagnosis.Server, number uint32) bool {
 	return slices.ContainsFunc(servers, func(s diagnosis.Server) bool {
-		return s.Number == number && (s.Role.Leads() || s.Role.Follows())
+		return s.ID == number && (s.Role.Leads() || s.Role.Follows())
 	})
 }
 

@@ -17,7 +17,7 @@ func (s *subject) rows(context.Context) ([]string, error) { return canonicalRows
 func canonicalRows(table *config.Table) []string {
 	lines := strings.Split(strings.TrimSpace(table.Text()), "\n")
 	for i, row := range table.Rows {
-		lines[i] = strings.Replace(lines[i], fmt.Sprint(row.ID), fmt.Sprint(row.Number()), 1)
+		lines[i] = strings.Replace(lines[i], fmt.Sprint(row.ID), fmt.Sprint(row.ConfiguredID()), 1)
 		if row.Priority != 0 {
 			lines[i] += fmt.Sprintf(" priority=%d", row.Priority)
 		}
@@ -29,7 +29,7 @@ func (s *subject) addresses(context.Context) (addresses []string, err error) {
 	for _, row := range s.chosen {
 		if row.ClientPort == 0 {
 			return nil, fmt.Errorf("%s:%d: server %d has no client_port; this script needs one for each server",
-				s.table.Name, row.Line, row.Number())
+				s.table.Name, row.Line, row.ConfiguredID())
 		}
 		addresses = append(addresses, row.ClientAddress())
 	}
@@ -38,13 +38,13 @@ func (s *subject) addresses(context.Context) (addresses []string, err error) {
 
 // inOrder returns the rows, sorted by their numbers in the node table.
 func inOrder(table *config.Table) []config.Row {
-	byNumber := func(a, b config.Row) int { return cmp.Compare(a.Number(), b.Number()) }
+	byNumber := func(a, b config.Row) int { return cmp.Compare(a.ConfiguredID(), b.ConfiguredID()) }
 	return slices.SortedFunc(slices.Values(table.Rows), byNumber)
 }
 
 func numbersOf(rows []config.Row) (numbers []string) {
 	for _, row := range rows {
-		numbers = append(numbers, fmt.Sprint(row.Number()))
+		numbers = append(numbers, fmt.Sprint(row.ConfiguredID()))
 	}
 	return numbers
 }

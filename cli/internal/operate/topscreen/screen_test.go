@@ -19,8 +19,8 @@ var escapes = regexp.MustCompile("\x1b\\[[0-9;]*m")
 func busyModel() *model {
 	huge := top.Usage{Requests: 999_499, Writes: 99_999.6, Bytes: 999.6e6, Watches: 12e6, Ephemerals: 99_999, Stored: 5e12, Sessions: 1, Znodes: 3e9}
 	r := &top.Report{
-		Servers: []top.ServerState{{Number: 1, Role: "leader", Usage: &huge, TookMs: 1500}, {Number: 2, Problem: "no answer: it is down or cut off"}},
-		Slowed:  slices.Repeat([]top.Slowed{{Target: "digest:\x1b[2J", Rate: 10, LeftMs: 60_000, Servers: []uint32{1, 2}}}, 5),
+		Servers: []top.ServerState{{ID: 1, Role: "leader", Usage: &huge, TookMs: 1500}, {ID: 2, Problem: "no answer: it is down or cut off"}},
+		Slowed:  slices.Repeat([]top.ThrottledClient{{Target: "digest:\x1b[2J", Rate: 10, LeftMs: 60_000, Servers: []uint32{1, 2}}}, 5),
 	}
 	r.Subtrees = []top.Row{{Path: "/", Usage: huge}, {Path: "/" + strings.Repeat("服务", 60), Usage: huge}, {Path: "/app\u202e\n"}}
 	r.Addresses = []top.Row{{Address: "2001:db8:aaaa:bbbb:cccc:dddd:eeee:ffff", Usage: huge}}

@@ -194,11 +194,11 @@ func serverLines(servers []top.ServerState, columns int) []line {
 	for _, s := range servers {
 		u := s.Usage
 		if u == nil {
-			text := fmt.Sprintf("%6d  %s; its clients' traffic is missing", s.Number, wording.PrintableLine(s.Problem))
+			text := fmt.Sprintf("%6d  %s; its clients' traffic is missing", s.ID, wording.PrintableLine(s.Problem))
 			lines = append(lines, wrap(red, text, columns)...)
 			continue
 		}
-		l := lineOf(plain, format, s.Number, wording.PrintableLine(s.Role), count(u.Sessions), count(u.Requests), size(u.Bytes), count(u.Watches))
+		l := lineOf(plain, format, s.ID, wording.PrintableLine(s.Role), count(u.Sessions), count(u.Requests), size(u.Bytes), count(u.Watches))
 		if s.Role == "looking" {
 			l[0].style = red
 		}
@@ -210,7 +210,7 @@ func serverLines(servers []top.ServerState, columns int) []line {
 	return lines
 }
 
-func slowedLine(s top.Slowed) line {
+func slowedLine(s top.ThrottledClient) line {
 	left := (time.Duration(s.LeftMs) * time.Millisecond).Round(time.Second)
 	return lineOf(yellow, "Slowed to %v/s for %v at servers %s: %s", s.Rate, left, strings.Trim(fmt.Sprint(s.Servers), "[]"), wording.PrintableLine(s.Target))
 }

@@ -14,36 +14,36 @@ type waiter struct{ wakes int }
 func (w *waiter) Wake() { w.wakes++ }
 
 func TestOnlyWritersAndLongWritesWait(t *testing.T) {
-	writes := NewWrites(2, 1000, 0)
+	writes := NewWriteLimiter(2, 1000, 0)
 	var w waiter
 	admits := func(writing bool, longBytes int) bool {
 		ok, _ := writes.Admits(&w, writing, longBytes)
 		return ok
 	}
-	writes.Enter(3, 0)
+	writes.Acquire(3, 0)
 	require.True(t, admits(false, 0))
 	require.False(t, admits(true, 0))
 	require.True(t, admits(false, 2000), "a long write waits only for bytes")
 	require.False(t, admits(false, 2000), "which count from the admission on")
-	writes.Leave(3, 2000)
+	writes.Release(3, 2000)
 	require.Equal(t, 2, w.wakes)
 	require.False(t, writes.OverLimit())
 }
 
 func TestShortQueuesDoNotCount(t *testing.T) {
-	all := NewQueues(queueUnit)
+	all := NewQueueMemory(queueUnit)
 	var share QueueShare
 	share.Set(all, queueUnit-1)
-	require.False(t, share.IsLong())
+	require.False(t, share.CountsTowardLimit())
 	share.Set(all, 2*queueUnit)
-	require.True(t, share.IsLong() && all.Full())
+	require.True(t, share.CountsTowardLimit() && all.Full())
 	share.Set(all, 0)
 	require.Zero(t, all.Bytes())
 }
 
 func TestALargeRequestIsReservedOnce(t *testing.T) {
 	s := identitytest.NewServer(t, auth.Options{})
-	large := NewLarge(Throttle{LargeThreshold: 100, LargeBytesMax: 1000}, 5000)
+	large := NewLargeRequests(Throttle{LargeThreshold: 100, LargeBytesMax: 1000}, 5000)
 	var first, second int
 	require.True(t, large.Reserve(&first, 800, s.Client()))
 	require.True(t, large.Reserve(&first, 800, s.Client()))

@@ -26,40 +26,40 @@ type Throttle struct {
 	LargeBytesMax  int
 }
 
-// NeverRefused reports whether op is exempt from RefuseWait. Libraries send these requests by themselves, and do not repeat them.
-func NeverRefused(op wire.OpCode) bool {
-	return op == wire.OpPing || op == wire.OpCloseSession || pipeline.IsLogin(op) || pipeline.IsRenewal(op)
+// IsExemptFromThrottle reports whether op is exempt from RefuseWait. Libraries send these requests by themselves, and do not repeat them.
+func IsExemptFromThrottle(op wire.OpCode) bool {
+	return op == wire.OpPing || op == wire.OpCloseSession || pipeline.IsLogin(op) || pipeline.IsSetWatches(op)
 }
 
-// Large counts the large requests, from their first bytes until they are answered.
-type Large struct {
+// LargeRequests counts the large requests, from their first bytes until they are answered.
+type LargeRequests struct {
 	threshold int
 	bytesMax  int64
 	bytes     atomic.Int64
 }
 
-// NewLarge returns the limit on large requests. frameBytesMax is the server's usual limit for the length of a frame.
-func NewLarge(t Throttle, frameBytesMax int) *Large {
-	return &Large{threshold: min(cmp.Or(t.LargeThreshold, frameBytesMax), frameBytesMax), bytesMax: int64(t.LargeBytesMax)}
+// NewLargeRequests returns the limit on large requests. frameBytesMax is the server's usual limit for the length of a frame.
+func NewLargeRequests(t Throttle, frameBytesMax int) *LargeRequests {
+	return &LargeRequests{threshold: min(cmp.Or(t.LargeThreshold, frameBytesMax), frameBytesMax), bytesMax: int64(t.LargeBytesMax)}
 }
 
 // IsLarge reports whether a request of n bytes counts toward the limit.
-func (l *Large) IsLarge(n int) bool { return n > l.threshold }
+func (l *LargeRequests) IsLarge(n int) bool { return n > l.threshold }
 
 // Reserve counts a request of n bytes toward the limit, and stores n in *share for Release. It does nothing if the
 // request is small, or is already counted. If the request does not fit, it logs the refusal and returns false.
-func (l *Large) Reserve(share *int, n int, who *identity.Client) (fits bool) {
+func (l *LargeRequests) Reserve(share *int, n int, who *identity.Client) (fits bool) {
 	if !l.IsLarge(n) || *share > 0 {
 		return true
 	}
 	return l.reserve(share, n, who)
 }
 
-func (l *Large) reserve(share *int, n int, who *identity.Client) bool {
+func (l *LargeRequests) reserve(share *int, n int, who *identity.Client) bool {
 	reserved := l.bytes.Add(int64(n))
 	if l.bytesMax > 0 && reserved > l.bytesMax {
 		l.bytes.Add(-int64(n))
-		who.Refuse(clientlog.NoSpaceForRequest, clientlog.Details{Size: int64(n), Limit: l.bytesMax})
+		who.LogRefusal(clientlog.NoSpaceForRequest, clientlog.Details{Size: int64(n), Limit: l.bytesMax})
 		return false
 	}
 	*share = n
@@ -67,7 +67,7 @@ func (l *Large) reserve(share *int, n int, who *identity.Client) bool {
 }
 
 // Release ends a reservation, if there is one.
-func (l *Large) Release(share *int) {
+func (l *LargeRequests) Release(share *int) {
 	if *share > 0 {
 		l.bytes.Add(-int64(*share))
 		*share = 0
@@ -75,4 +75,4 @@ func (l *Large) Release(share *int) {
 }
 
 // Bytes returns the reserved bytes.
-func (l *Large) Bytes() int64 { return l.bytes.Load() }
+func (l *LargeRequests) Bytes() int64 { return l.bytes.Load() }

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 )
 
-// Writes limits the writes in flight of all clients of this server. At the limit, the server stops reading from
+// WriteLimiter limits the writes in flight of all clients of this server. At the limit, the server stops reading from
 // connections that already have writes in flight. At the limit for bytes, long writes of other connections wait too. No
 // request is refused.
-type Writes struct {
+type WriteLimiter struct {
 	writesMax int
 	bytesMax  int
 	// If more writes than this are in flight, even connections without a write in flight must wait. 0 means no limit.
@@ -34,23 +34,23 @@ type Waiter interface{ Wake() }
 // WriteBytesMax is the highest value that the limit on bytes in flight can have.
 const WriteBytesMax = 64 << 20
 
-// NewWrites returns a limit for this many writes and bytes. The last argument is Throttle.Requests.
-func NewWrites(writesMax, bytesMax, throttle int) *Writes {
-	return &Writes{writesMax: writesMax, bytesMax: bytesMax, throttle: throttle}
+// NewWriteLimiter returns a limit for this many writes and bytes. The last argument is Throttle.Requests.
+func NewWriteLimiter(writesMax, bytesMax, throttle int) *WriteLimiter {
+	return &WriteLimiter{writesMax: writesMax, bytesMax: bytesMax, throttle: throttle}
 }
 
 // OverLimit reports whether the writes have too many bytes. It takes no lock.
-func (a *Writes) OverLimit() bool { return a.overLimit.Load() }
+func (a *WriteLimiter) OverLimit() bool { return a.overLimit.Load() }
 
 // InFlight returns the number and the bytes of the writes in flight.
-func (a *Writes) InFlight() (writes, bytes int) {
+func (a *WriteLimiter) InFlight() (writes, bytes int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.writes, a.bytes
 }
 
-// Enter counts writes that were submitted.
-func (a *Writes) Enter(writes, bytes int) {
+// Acquire counts writes that were submitted.
+func (a *WriteLimiter) Acquire(writes, bytes int) {
 	a.mu.Lock()
 	a.writes += writes
 	a.addBytes(bytes)
@@ -58,15 +58,15 @@ func (a *Writes) Enter(writes, bytes int) {
 }
 
 // addBytes counts bytes as in flight. mu is held.
-func (a *Writes) addBytes(bytes int) {
+func (a *WriteLimiter) addBytes(bytes int) {
 	a.bytes += bytes
 	if a.bytes > a.bytesMax {
 		a.overLimit.Store(true)
 	}
 }
 
-// Leave releases the budget of writes that were answered or whose connection ended.
-func (a *Writes) Leave(writes, bytes int) {
+// Release releases the budget of writes that were answered or whose connection ended.
+func (a *WriteLimiter) Release(writes, bytes int) {
 	a.mu.Lock()
 	a.writes -= writes
 	a.bytes -= bytes
@@ -86,11 +86,11 @@ func (a *Writes) Leave(writes, bytes int) {
 }
 
 // full reports whether clients must still wait. mu is held.
-func (a *Writes) full() bool {
+func (a *WriteLimiter) full() bool {
 	return a.writes > a.writesMax || a.bytes > a.bytesMax || a.throttled()
 }
 
-func (a *Writes) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
+func (a *WriteLimiter) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
 
 // Admits reports whether a connection may submit more requests. If not, w is woken when it should ask again. The
 // argument 'writing' is true if the connection has writes in flight.
@@ -98,7 +98,7 @@ func (a *Writes) throttled() bool { return a.throttle > 0 && a.writes > a.thrott
 // If the connection's next request is a long write, longBytes is its size. When Admits lets such a write pass, it
 // counts these bytes as in flight at once. If they were counted only at submission, all connections that are woken
 // together could pass before the first of them has submitted its write.
-func (a *Writes) Admits(w Waiter, writing bool, longBytes int) (ok, throttled bool) {
+func (a *WriteLimiter) Admits(w Waiter, writing bool, longBytes int) (ok, throttled bool) {
 	long := longBytes > 0
 	if !writing && !long && a.throttle == 0 {
 		return true, false

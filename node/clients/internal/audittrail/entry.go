@@ -54,7 +54,7 @@ func New(write func(*Audited), wallMs func() int64) *Trail {
 	return &Trail{write, wallMs}
 }
 
-func (t *Trail) entry(who Actor) *Audited {
+func (t *Trail) newEntry(who Actor) *Audited {
 	var names []string
 	for _, u := range who.Users {
 		name := u.ID

@@ -11,21 +11,21 @@ import (
 // Write records the result of a client's write. As in ZooKeeper, a successful multi gets an entry for each
 // operation, a failed one a single entry.
 func (t *Trail) Write(who Actor, txn *tree.Transaction, res *tree.Result) {
-	e := t.entry(who)
+	e := t.newEntry(who)
 	if res.Failed() {
 		e.Result = Failure
 	}
 	if txn.Op == tree.OpMulti && !res.Failed() {
 		index := 0
 		for step := range txn.Steps {
-			t.step(e, step, &res.Multi[index])
+			t.logOperation(e, step, &res.Multi[index])
 			index++
 		}
 		return
 	}
 	if txn.Op != tree.OpMulti {
 		for step := range txn.Steps {
-			t.step(e, step, &res.OpResult)
+			t.logOperation(e, step, &res.OpResult)
 			return
 		}
 	}
@@ -37,8 +37,8 @@ func (t *Trail) Write(who Actor, txn *tree.Transaction, res *tree.Result) {
 	}
 }
 
-// step writes the entry for one operation of a transaction. The caller has set the client and the result in e.
-func (t *Trail) step(e *Audited, step *tree.Step, res *tree.OpResult) {
+// logOperation writes the entry for one operation of a transaction. The caller has set the client and the result in e.
+func (t *Trail) logOperation(e *Audited, step *tree.Step, res *tree.OpResult) {
 	if res.Skipped {
 		return
 	}
@@ -82,9 +82,9 @@ func znodeType(step *tree.Step) string {
 	return "persistent"
 }
 
-// Refusal records an operation that an access rule has refused.
-func (t *Trail) Refusal(who Actor, operation string, r access.Refusal) {
-	e := t.entry(who)
+// LogRefusal records an operation that an access rule has refused.
+func (t *Trail) LogRefusal(who Actor, operation string, r access.Refusal) {
+	e := t.newEntry(who)
 	e.Operation = operation
 	e.Znode = r.Path
 	e.Result = Failure
@@ -92,9 +92,9 @@ func (t *Trail) Refusal(who Actor, operation string, r access.Refusal) {
 	t.write(e)
 }
 
-// SessionEnd records the ephemeral znodes that were deleted with a session.
-func (t *Trail) SessionEnd(who Actor, ephemerals []string) {
-	e := t.entry(who)
+// LogSessionEnd records the ephemeral znodes that were deleted with a session.
+func (t *Trail) LogSessionEnd(who Actor, ephemerals []string) {
+	e := t.newEntry(who)
 	e.Operation = "ephemeralZNodeDeletionOnSessionCloseOrExpire"
 	for _, path := range ephemerals {
 		e.Znode = path

@@ -63,7 +63,7 @@ type Claim struct {
 // returns, and must take no lock of a connection.
 func (b *Budget) Claim(bytes int, wake func()) *Claim {
 	c := &Claim{budget: b, bytes: int64(bytes), wake: wake}
-	b.change(func() {
+	b.updateAndGrant(func() {
 		b.claims++
 		c.number = b.claims
 		c.joinQueue()
@@ -77,7 +77,7 @@ func (c *Claim) Granted() bool { return c.granted.Load() }
 // Shrink lowers the size of a waiting claim to the given bytes, but only if they are at most half of its present size.
 // The claim keeps its age. Shrink reports whether the claim still waits.
 func (c *Claim) Shrink(bytes int) (waits bool) {
-	c.budget.change(func() {
+	c.budget.updateAndGrant(func() {
 		waits = c.place != nil
 		if waits && int64(bytes) <= c.bytes/2 {
 			c.leaveQueue()
@@ -91,7 +91,7 @@ func (c *Claim) Shrink(bytes int) (waits bool) {
 // Release ends a claim, whether or not it was granted. Call it once.
 func (c *Claim) Release() {
 	b := c.budget
-	b.change(func() {
+	b.updateAndGrant(func() {
 		if c.place != nil {
 			c.leaveQueue()
 			return
@@ -104,7 +104,7 @@ func (c *Claim) Release() {
 // Charge counts memory that stays in use after its claim is released, or that never had a claim. A negative number
 // frees it again.
 func (b *Budget) Charge(pool Pool, bytes int64) {
-	b.change(func() { b.used[pool] += bytes })
+	b.updateAndGrant(func() { b.used[pool] += bytes })
 }
 
 // Contended reports whether claims are waiting.
@@ -117,7 +117,7 @@ func (b *Budget) HalfFull() bool { return b.halfFull.Load() }
 func (b *Budget) Exhausted() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.waiting > 0 && !b.mainHasSpace(b.oldest())
+	return b.waiting > 0 && !b.mainPoolHasSpace(b.oldest())
 }
 
 // Idle reports whether there are no claims, and no memory is charged.
@@ -127,12 +127,12 @@ func (b *Budget) Idle() bool {
 	return b.granted == 0 && b.waiting == 0 && b.used == [2]int64{}
 }
 
-// change calls the given function with the lock held, and then grants the waiting claims that now fit.
-func (b *Budget) change(do func()) {
+// updateAndGrant calls the given function with the lock held, and then grants the waiting claims that now fit.
+func (b *Budget) updateAndGrant(do func()) {
 	b.mu.Lock()
 	do()
 	var granted []*Claim
-	for c := b.next(); c != nil; c = b.next() {
+	for c := b.nextToGrant(); c != nil; c = b.nextToGrant() {
 		c.leaveQueue()
 		b.granted++
 		b.used[c.pool] += c.bytes
@@ -147,19 +147,19 @@ func (b *Budget) change(do func()) {
 	}
 }
 
-// next returns the claim to grant, with its pool, or nil. mu is held.
-func (b *Budget) next() *Claim {
+// nextToGrant returns the claim to grant, with its pool, or nil. mu is held.
+func (b *Budget) nextToGrant() *Claim {
 	if b.waiting == 0 || b.limits.Claims != nil && b.granted >= b.limits.Claims() {
 		return nil
 	}
 	oldest := b.oldest()
 	for i := range laneCount {
 		lane := (b.lastLane + 1 + i) % laneCount
-		c := b.first(lane)
+		c := b.firstInQueue(lane)
 		switch {
 		case c == nil:
 			continue
-		case b.limits.MainBytes == 0, c == oldest && b.mainHasSpace(c):
+		case b.limits.MainBytes == 0, c == oldest && b.mainPoolHasSpace(c):
 			c.pool = Main
 		case c.bytes <= max(0, b.limits.ReserveBytes-b.used[Reserve])/reserveDivisor:
 			c.pool = Reserve
@@ -172,9 +172,9 @@ func (b *Budget) next() *Claim {
 	return nil
 }
 
-// mainHasSpace reports whether the main pool can take a claim. A claim of any size fits if the pool is at least half
+// mainPoolHasSpace reports whether the main pool can take a claim. A claim of any size fits if the pool is at least half
 // empty. mu is held.
-func (b *Budget) mainHasSpace(c *Claim) bool {
+func (b *Budget) mainPoolHasSpace(c *Claim) bool {
 	limit := b.limits.MainBytes
 	return limit == 0 || b.used[Main]+min(c.bytes, limit/2) <= limit
 }
@@ -182,27 +182,27 @@ func (b *Budget) mainHasSpace(c *Claim) bool {
 // oldest returns the claim that has waited longest. mu is held.
 func (b *Budget) oldest() (oldest *Claim) {
 	for lane := range laneCount {
-		if c := b.first(lane); c != nil && (oldest == nil || c.number < oldest.number) {
+		if c := b.firstInQueue(lane); c != nil && (oldest == nil || c.number < oldest.number) {
 			oldest = c
 		}
 	}
 	return oldest
 }
 
-func (b *Budget) first(lane int) *Claim {
+func (b *Budget) firstInQueue(lane int) *Claim {
 	if front := b.lanes[lane].Front(); front != nil {
 		return front.Value.(*Claim)
 	}
 	return nil
 }
 
-func (c *Claim) lane() *list.List {
+func (c *Claim) queue() *list.List {
 	return &c.budget.lanes[min(bits.Len64(uint64(c.bytes)), laneCount-1)]
 }
 
 // joinQueue puts a claim behind the older ones of its lane.
 func (c *Claim) joinQueue() {
-	lane := c.lane()
+	lane := c.queue()
 	older := lane.Back()
 	for older != nil && older.Value.(*Claim).number > c.number {
 		older = older.Prev()
@@ -216,7 +216,7 @@ func (c *Claim) joinQueue() {
 }
 
 func (c *Claim) leaveQueue() {
-	c.lane().Remove(c.place)
+	c.queue().Remove(c.place)
 	c.place = nil
 	c.budget.waiting--
 }

@@ -74,15 +74,15 @@ func TestChargedMemoryHoldsBackAllButClaimsWithoutMemory(t *testing.T) {
 func TestATurnLastsForOneStep(t *testing.T) {
 	b := New(Limits{Claims: oneAtATime})
 	wakes := 0
-	turns := NewTurns(func() { wakes++ })
+	permits := NewPermits(func() { wakes++ })
 	other := claim(b, 1)
 	step := func(asks bool) (hasTurn bool) {
-		turns.Begin()
-		defer turns.End()
-		if asks && !turns.Has(b) {
-			turns.Await(b, 1)
+		permits.BeginStep()
+		defer permits.EndStep()
+		if asks && !permits.Has(b) {
+			permits.Await(b, 1)
 		}
-		return turns.Has(b)
+		return permits.Has(b)
 	}
 	require.False(t, step(true))
 	later := claim(b, 1)
@@ -100,24 +100,24 @@ func TestATurnLastsForOneStep(t *testing.T) {
 func TestAllowance(t *testing.T) {
 	const quantum = 100
 	b := New(Limits{MainBytes: 1000, ReserveBytes: 1000, Claims: oneAtATime})
-	turns := NewTurns(func() {})
+	permits := NewPermits(func() {})
 	begin := func() {
-		turns.Close()
-		turns.Await(b, 200)
-		turns.Begin()
+		permits.Close()
+		permits.Await(b, 200)
+		permits.BeginStep()
 	}
 	begin()
-	require.Equal(t, Main, turns.Spend(5000))
-	require.Equal(t, math.MaxInt, turns.Allowance(quantum), "alone")
+	require.Equal(t, Main, permits.Spend(5000))
+	require.Equal(t, math.MaxInt, permits.BytesAllowed(quantum), "alone")
 	other := claim(b, 1)
-	require.Zero(t, turns.Allowance(quantum), "while another waits")
+	require.Zero(t, permits.BytesAllowed(quantum), "while another waits")
 	other.Release()
 
 	b.Charge(Main, 1000)
 	begin()
-	require.Equal(t, 400, turns.Allowance(quantum))
-	require.Equal(t, Reserve, turns.Spend(200))
-	require.Zero(t, turns.Allowance(quantum), "after the claimed bytes of the reserve")
+	require.Equal(t, 400, permits.BytesAllowed(quantum))
+	require.Equal(t, Reserve, permits.Spend(200))
+	require.Zero(t, permits.BytesAllowed(quantum), "after the claimed bytes of the reserve")
 }
 
 func TestShrunkClaimKeepsItsAge(t *testing.T) {

@@ -11,6 +11,6 @@
 //   - The main pool of memory goes to the oldest claim, so large work never starves.
 //   - The second pool, the reserve, goes to any claim that takes at most a quarter of what is left in it. So slow
 //     clients always leave some memory for clients that ask for less.
-//   - A Budget has its own lock, and takes no other lock while it holds it. A value of type Turns belongs to one
+//   - A Budget has its own lock, and takes no other lock while it holds it. A value of type Permits belongs to one
 //     worker.
 package budget

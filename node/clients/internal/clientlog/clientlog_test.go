@@ -35,7 +35,7 @@ func TestRefusalsAreAllCountedButLoggedOnceAMinute(t *testing.T) {
 	f := newFixture()
 	for range 2 {
 		for _, op := range []string{"getData", "getData", "multi"} {
-			f.Refuse(ReplyTooLong, "10.0.0.1:5", Details{Subject: op})
+			f.LogRefusal(ReplyTooLong, "10.0.0.1:5", Details{Subject: op})
 		}
 		require.Equal(t, 2, f.lines(`"metric":"large_replies_refused"`))
 		f.now += Interval
@@ -46,13 +46,13 @@ func TestRefusalsAreAllCountedButLoggedOnceAMinute(t *testing.T) {
 func TestNoticesHaveALimit(t *testing.T) {
 	f := newFixture()
 	for i := range linesMax + 10 {
-		f.Notify(Notice{Message: "noticed", Who: fmt.Sprint(i)}, Request{})
+		f.LogNotice(Notice{Message: "noticed", Who: fmt.Sprint(i)}, Request{})
 	}
 	require.Equal(t, linesMax, f.lines("noticed"))
-	f.Refuse(LoginFailed, "10.0.0.1:5", Details{})
+	f.LogRefusal(LoginFailed, "10.0.0.1:5", Details{})
 	require.Equal(t, 1, f.lines("could not log in"), "notices leave space for refusals")
 	f.now += Interval
 	require.Equal(t, 1, f.lines("further ones were suppressed"))
-	require.True(t, f.Notify(Notice{Message: "noticed", Who: "0"}, Request{}))
-	require.True(t, f.Notify(Notice{Message: "noticed", Who: "new"}, Request{}))
+	require.True(t, f.LogNotice(Notice{Message: "noticed", Who: "0"}, Request{}))
+	require.True(t, f.LogNotice(Notice{Message: "noticed", Who: "new"}, Request{}))
 }

@@ -55,7 +55,7 @@ func (x *Expiries) Add(log *zerolog.Logger, expiry *tree.Expiry, now time.Durati
 	}
 	e := log.Info().Str("session", fmt.Sprintf("0x%x", expiry.Session.ID)).Str("client", address)
 	if len(expiry.Client.Identities) > 0 {
-		e.Str("identities", Escaped(expiry.Client.Identities))
+		e.Str("identities", JoinEscaped(expiry.Client.Identities))
 	}
 	e.Uint32("client_server", uint32(expiry.Session.Owner))
 	if expiry.SilenceMs > 0 {
@@ -63,7 +63,7 @@ func (x *Expiries) Add(log *zerolog.Logger, expiry *tree.Expiry, now time.Durati
 	}
 	e.Int32("timeout_ms", expiry.Session.TimeoutMs).Int("ephemerals", expiry.Ephemerals)
 	if len(expiry.Examples) > 0 {
-		e.Str("paths", Escaped(expiry.Examples))
+		e.Str("paths", JoinEscaped(expiry.Examples))
 	}
 	e.Msg("session expired: its client was silent for too long")
 }

@@ -54,16 +54,16 @@ type Details struct {
 	code diagnosis.Code
 }
 
-// Count counts a refusal without logging it.
-func (l *Log) Count(r *Refusal) {
+// CountRefusal counts a refusal without logging it.
+func (l *Log) CountRefusal(r *Refusal) {
 	if r.metric.Of != nil {
 		r.metric.Of(l.counters).Add(1)
 	}
 }
 
-// Refuse counts a refusal of the client with this address, and logs it unless its message has appeared in the last minute.
-func (l *Log) Refuse(r *Refusal, client string, d Details) {
-	l.Count(r)
+// LogRefusal counts a refusal of the client with this address, and logs it unless its message has appeared in the last minute.
+func (l *Log) LogRefusal(r *Refusal, client string, d Details) {
+	l.CountRefusal(r)
 	message := strings.Replace(r.message, "%s", d.Subject, 1)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -110,9 +110,9 @@ type Request struct {
 	Client, Operation, Path string
 }
 
-// Notify queues a notice for the log, and reports whether it did. It leaves the notice out if the same one was logged
+// LogNotice queues a notice for the log, and reports whether it did. It leaves the notice out if the same one was logged
 // within the last Interval, or if too many different ones were logged recently.
-func (l *Log) Notify(n Notice, first Request) (logged bool) {
+func (l *Log) LogNotice(n Notice, first Request) (logged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.notices.add(n, l.now(), func(e *zerolog.Event) {

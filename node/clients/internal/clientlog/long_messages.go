@@ -26,15 +26,15 @@ const longMessagesKept = 3
 // PathOf returns the path of a message's znode. The field is unexported because not every client may see it.
 func PathOf(m *LongMessage) string { return m.path }
 
-// RefuseLong is Refuse for a long message, whose kind is "request" or "reply". If d has a path, it also keeps the
+// LogOversized is LogRefusal for a long message, whose kind is "request" or "reply". If d has a path, it also keeps the
 // message for LongMessages.
-func (l *Log) RefuseLong(kind string, r *Refusal, client string, d Details) {
+func (l *Log) LogOversized(kind string, r *Refusal, client string, d Details) {
 	if d.Path == "" {
-		l.Refuse(r, client, d)
+		l.LogRefusal(r, client, d)
 		return
 	}
 	d.code = diagnosis.LargeZnode
-	l.Refuse(r, client, d)
+	l.LogRefusal(r, client, d)
 	m := LongMessage{Kind: kind, Bytes: d.Size, Limit: d.Limit, at: l.now()}
 	m.path = strings.Clone(d.Path[:min(len(d.Path), printedPathBytesMax+1)])
 	l.mu.Lock()

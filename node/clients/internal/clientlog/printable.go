@@ -18,9 +18,9 @@ func PrintablePath(path string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
-// Escaped joins the first few of these strings, which come from a client, for a log line. It shortens each one, and
+// JoinEscaped joins the first few of these strings, which come from a client, for a log line. It shortens each one, and
 // escapes every character that is not printable.
-func Escaped(texts []string) string {
+func JoinEscaped(texts []string) string {
 	var list []string
 	for _, text := range texts[:min(len(texts), burstExamples)] {
 		quoted := fmt.Sprintf("%.200q", text)

@@ -14,11 +14,11 @@ type Refusal struct {
 	code    diagnosis.Code  // "" for none
 }
 
-func atLimit(part usage.Part, message string) *Refusal {
+func memoryLimitRefusal(part usage.Part, message string) *Refusal {
 	return &Refusal{
 		message: message,
-		metric:  counters.GrowthRefused(part),
-		setting: usage.Setting(part),
+		metric:  counters.MemoryLimitMetric(part),
+		setting: usage.LimitSettingName(part),
 		code:    diagnosis.MemoryFull,
 	}
 }
@@ -186,20 +186,20 @@ var (
 
 // Memory limits.
 var (
-	TreeFull = atLimit(usage.Tree,
+	TreeFull = memoryLimitRefusal(usage.Tree,
 		"a write was refused, because the tree has reached the leader's memory limit; delete znodes, or raise the limit")
-	ReserveUsedUp = atLimit(usage.Tree,
+	ReserveUsedUp = memoryLimitRefusal(usage.Tree,
 		"a client was disconnected, because the tree is full and the reserve for locks is used up; "+
 			"delete znodes, or raise the limit")
-	WatchesFull = atLimit(usage.Watches,
+	WatchesFull = memoryLimitRefusal(usage.Watches,
 		"a watch was refused, because the watches have reached their memory limit")
-	MostWatches = atLimit(usage.Watches,
+	MostWatches = memoryLimitRefusal(usage.Watches,
 		"a client was disconnected, because the watches are far beyond their memory limit and it had the most")
-	RenewalTooLarge = atLimit(usage.Watches,
+	RenewalTooLarge = memoryLimitRefusal(usage.Watches,
 		"a client was disconnected, because the watches that it renews would be far beyond their memory limit")
-	SessionsFull = atLimit(usage.Sessions,
+	SessionsFull = memoryLimitRefusal(usage.Sessions,
 		"a new session was refused, because the sessions have reached their memory limit")
-	TLSBuffersFreed = atLimit(usage.Sessions,
+	TLSBuffersFreed = memoryLimitRefusal(usage.Sessions,
 		"a client was disconnected to free its TLS buffers, because the sessions have reached their memory limit")
 	MemoryFreeAgain = &Refusal{message: "a client was disconnected, so that it asks again for the watches or locks that were refused"}
 )

@@ -73,7 +73,7 @@ func (t *Table[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case t.serving.Shutdown() == serving.Stopped:
+	case t.serving.ShutdownStage() == serving.Stopped:
 		return &Limit{}
 	case t.perHostMax > 0 && t.byHost[host] >= t.perHostMax:
 		return &Limit{t.perHostMax, "max_client_connections"}
@@ -121,8 +121,8 @@ func (t *Table[C]) compact() {
 	}
 }
 
-// TakeDeparted returns the sessions whose connections have ended with unreported activity, and forgets them.
-func (t *Table[C]) TakeDeparted() []uint64 {
+// TakeDisconnectedSessions returns the sessions whose connections have ended with unreported activity, and forgets them.
+func (t *Table[C]) TakeDisconnectedSessions() []uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	sessions := t.departed
@@ -140,9 +140,9 @@ func (t *Table[C]) Find(id uint64) (c C) {
 	return c
 }
 
-// Attach records that a session now belongs to c, and returns the session's previous connection. c is nil if the
+// AttachSession records that a session now belongs to c, and returns the session's previous connection. c is nil if the
 // session is no longer on this server.
-func (t *Table[C]) Attach(session uint64, c C) (old C) {
+func (t *Table[C]) AttachSession(session uint64, c C) (old C) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	old = t.bySession[session]
@@ -171,9 +171,9 @@ func (t *Table[C]) All() []C {
 // Count returns the number of connections. It takes no lock.
 func (t *Table[C]) Count() int { return int(t.size.Load()) }
 
-// NewestOfLargestHosts returns connections of the addresses that have more than half as many connections as the address
+// NewestOfBusiestHosts returns connections of the addresses that have more than half as many connections as the address
 // with the most. It returns the newest first, and at most a tenth of all connections, rounded up.
-func (t *Table[C]) NewestOfLargestHosts() []C {
+func (t *Table[C]) NewestOfBusiestHosts() []C {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	largestCount := 0

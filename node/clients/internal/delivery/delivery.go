@@ -15,7 +15,7 @@ import (
 // Inspector is a socket that can ask the system about its other end.
 type Inspector interface {
 	HungUp() bool
-	Undelivered() int
+	UndeliveredBytes() int
 }
 
 const (
@@ -66,34 +66,34 @@ func (t *Tracker) Init(out *output.Output, socket Inspector) {
 // HungUp reports whether the client is known to have closed the connection.
 func (t *Tracker) HungUp() bool { return t.socket != nil && t.socket.HungUp() }
 
-// InSocket returns how many bytes the socket has accepted, and the client's machine has not received.
-func (t *Tracker) InSocket() int {
+// UndeliveredBytes returns how many bytes the socket has accepted, and the client's machine has not received.
+func (t *Tracker) UndeliveredBytes() int {
 	if t.socket == nil {
 		return 0
 	}
-	return t.socket.Undelivered()
+	return t.socket.UndeliveredBytes()
 }
 
-func (t *Tracker) allArrived() bool { return t.out.Len()+t.InSocket() == 0 }
+func (t *Tracker) allDelivered() bool { return t.out.Len()+t.UndeliveredBytes() == 0 }
 
-// NoteReply records that the output has the reply to a write. The argument is the time at which the write arrived.
-func (t *Tracker) NoteReply(received time.Duration) {
+// NoteWriteReply records that the output has the reply to a write. The argument is the time at which the write arrived.
+func (t *Tracker) NoteWriteReply(received time.Duration) {
 	t.answered = true
 	t.inTransit = true
 	t.checkAt = received + checkEvery
 }
 
-// NoteInput records that the client has sent something at this time, and checks whether the replies have reached it.
+// OnClientInput records that the client has sent something at this time, and checks whether the replies have reached it.
 // That is the best moment to check, because the client's TCP packet also acknowledges what it has received.
-func (t *Tracker) NoteInput(at time.Duration) {
+func (t *Tracker) OnClientInput(at time.Duration) {
 	if t.inTransit && at >= t.checkAt {
 		t.checkAt = at + checkEvery
-		t.check()
+		t.checkDelivery()
 	}
 }
 
-func (t *Tracker) check() {
-	if t.inTransit && t.allArrived() {
+func (t *Tracker) checkDelivery() {
+	if t.inTransit && t.allDelivered() {
 		t.inTransit = false
 	}
 }
@@ -101,24 +101,24 @@ func (t *Tracker) check() {
 // NoteInputDropped notes input that has arrived after the connection began to end.
 func (t *Tracker) NoteInputDropped(at time.Duration) { t.droppedAt.Store(int64(at)) }
 
-// NoteClose must be called before the sending side is closed, because with TLS the end of the stream is data, too.
-func (t *Tracker) NoteClose(now time.Duration) {
-	t.check()
+// BeforeClose must be called before the sending side is closed, because with TLS the end of the stream is data, too.
+func (t *Tracker) BeforeClose(now time.Duration) {
+	t.checkDelivery()
 	t.closedAt = now
 }
 
-// NoteAbort must be called before the output is dropped. The first argument is the number of the connection's writes in
+// BeforeAbort must be called before the output is dropped. The first argument is the number of the connection's writes in
 // flight.
-func (t *Tracker) NoteAbort(writes int, serverStops bool) {
-	losesReplies := serverStops && t.inTransit && !t.HungUp() && !t.allArrived()
+func (t *Tracker) BeforeAbort(writes int, serverStops bool) {
+	losesReplies := serverStops && t.inTransit && !t.HungUp() && !t.allDelivered()
 	if writes > 0 || losesReplies {
 		t.lost = true
 	}
 	t.closedAt = 0
 }
 
-// Lost reports whether an abort has left the client without the reply to a write.
-func (t *Tracker) Lost() bool { return t.lost }
+// LostWriteReply reports whether an abort has left the client without the reply to a write.
+func (t *Tracker) LostWriteReply() bool { return t.lost }
 
 // MustLinger reports whether the socket must stay open although everything was sent, because closing it could still
 // destroy the reply to a write.
@@ -134,5 +134,5 @@ func (t *Tracker) MustLinger(now time.Duration) bool {
 	if now-time.Duration(t.droppedAt.Load()) < LingerTimeout {
 		return true
 	}
-	return t.inTransit && !t.allArrived()
+	return t.inTransit && !t.allDelivered()
 }

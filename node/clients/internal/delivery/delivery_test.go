@@ -14,13 +14,13 @@ type socket struct {
 	hungUp      bool
 }
 
-func (s *socket) HungUp() bool     { return s.hungUp }
-func (s *socket) Undelivered() int { return s.undelivered }
+func (s *socket) HungUp() bool          { return s.hungUp }
+func (s *socket) UndeliveredBytes() int { return s.undelivered }
 
 func answered(s *socket) *Tracker {
 	t := new(Tracker)
 	t.Init(new(output.Output), s)
-	t.NoteReply(0)
+	t.NoteWriteReply(0)
 	return t
 }
 
@@ -28,7 +28,7 @@ func TestClosedConnectionLingersUntilItsAnswersHaveArrived(t *testing.T) {
 	s := &socket{undelivered: 10}
 	tracker := answered(s)
 	const closedAt = time.Minute
-	tracker.NoteClose(closedAt)
+	tracker.BeforeClose(closedAt)
 	require.True(t, tracker.MustLinger(closedAt+lingerMax-1))
 	require.False(t, tracker.MustLinger(closedAt+lingerMax))
 	s.undelivered = 0
@@ -50,7 +50,7 @@ func TestWhichAbortsLoseAnswers(t *testing.T) {
 		{socket{}, 0, true, false},
 	} {
 		tracker := answered(&test.socket)
-		tracker.NoteAbort(test.writes, test.stops)
-		require.Equal(t, test.lost, tracker.Lost(), "%+v", test)
+		tracker.BeforeAbort(test.writes, test.stops)
+		require.Equal(t, test.lost, tracker.LostWriteReply(), "%+v", test)
 	}
 }

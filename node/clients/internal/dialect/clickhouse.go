@@ -11,9 +11,9 @@ import (
 // SurvivesReconnect reports whether the client continues its session on a new connection.
 func (c *Client) SurvivesReconnect() bool { return !c.reader.Keeper }
 
-// Fail replaces a reply by an error. ErrMarshalling would end the session of ClickHouse, so ClickHouse gets
+// FailReply replaces a reply by an error. ErrMarshalling would end the session of ClickHouse, so ClickHouse gets
 // ErrBadArguments in its place.
-func (c *Client) Fail(reply output.Reply, code wire.ErrorCode) {
+func (c *Client) FailReply(reply output.Reply, code wire.ErrorCode) {
 	if c.reader.Keeper && code == wire.ErrMarshalling {
 		code = wire.ErrBadArguments
 	}

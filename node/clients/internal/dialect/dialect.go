@@ -24,7 +24,7 @@ type Settings struct {
 
 	// The two limits of the tree, which tell why the leader has refused growth.
 	TreeBytesMax int64
-	DiskLimit    *diskspace.Limit
+	DiskLimit    *diskspace.TreeLimit
 }
 
 // Client is the dialect of one connection.
@@ -37,9 +37,9 @@ type Client struct {
 
 // New returns the dialect of a client that has sent nothing yet.
 func New(settings *Settings, who *identity.Client) Client {
-	return Client{settings: settings, who: who, reader: who.Reader(), frameBytesMax: settings.FrameBytesMax}
+	return Client{settings: settings, who: who, reader: who.TreeReader(), frameBytesMax: settings.FrameBytesMax}
 }
 
-func (c *Client) reportLong(kind string, r *clientlog.Refusal, d clientlog.Details) {
-	c.settings.Log.RefuseLong(kind, r, c.who.Remote(), d)
+func (c *Client) logOversized(kind string, r *clientlog.Refusal, d clientlog.Details) {
+	c.settings.Log.LogOversized(kind, r, c.who.Remote(), d)
 }

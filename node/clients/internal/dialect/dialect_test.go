@@ -22,7 +22,7 @@ func TestLimitsOfRequestsDependOnTheLibrary(t *testing.T) {
 	require.Equal(t, 1000, c.requestLimit(wire.OpMultiRead))
 	require.Equal(t, setWatchesBytesMax, c.requestLimit(wire.OpSetWatches))
 	c.reader.Keeper = true
-	c.NoteLibrary()
+	c.RaiseLimitIfClickHouse()
 	require.Equal(t, keeperFrameBytesMax, c.requestLimit(wire.OpMultiRead))
 	require.Equal(t, 1000, c.requestLimit(wire.OpSetData))
 }
@@ -32,7 +32,7 @@ func TestOnlyClientsWithALimitOfTheirOwnGetNewErrors(t *testing.T) {
 		c := newClient(t)
 		c.reader.ReplyBytesMax = ownLimit
 		var out output.Output
-		reply := out.Begin(wire.ReplyHeader{})
+		reply := out.BeginReply(wire.ReplyHeader{})
 		reply.Set(append(reply.Buffer(), make([]byte, 600)...))
 		require.Equal(t, want != wire.OK, c.LimitReadReply(&pipeline.Request{Op: wire.OpGetData}, reply))
 		var header wire.ReplyHeader
@@ -43,7 +43,7 @@ func TestOnlyClientsWithALimitOfTheirOwnGetNewErrors(t *testing.T) {
 
 func TestATLSHelloIsNoLongRequest(t *testing.T) {
 	c := newClient(t)
-	c.RefuseFrame([]byte{0x16, 3, 1, 5}, false)
+	c.LogInvalidFrame([]byte{0x16, 3, 1, 5}, false)
 	counted := c.settings.Log.Counters()
 	require.EqualValues(t, 1, counted.BadHandshakes.Load())
 	require.Zero(t, counted.TooLong.Load())

@@ -10,41 +10,41 @@ import (
 // ConfigPath is the znode with the members. Not all clients get the same data from it.
 const ConfigPath = "/zookeeper/config"
 
-// callsServerZero reports whether the client knows the server wire.NumberOfZero by the number 0. zabkeeper's own
+// expectsServerIDZero reports whether the client knows the server wire.NumberOfZero by the number 0. zabkeeper's own
 // commands always use wire.NumberOfZero.
-func (c *Client) callsServerZero() bool { return c.settings.ServerZero && !c.who.IsCommand() }
+func (c *Client) expectsServerIDZero() bool { return c.settings.ServerZero && !c.who.IsAdminCLI() }
 
-// memberList returns the text of /zookeeper/config as this client gets it. zabkeeper's commands and its Go client get
+// configTextFor returns the text of /zookeeper/config as this client gets it. zabkeeper's commands and its Go client get
 // the stored addresses unchanged, because all their releases find the servers by these addresses.
-func (c *Client) memberList(stored []byte) []byte {
+func (c *Client) configTextFor(stored []byte) []byte {
 	text := stored
-	if !c.who.IsCommand() && !c.reader.Native {
-		from := c.who.From()
+	if !c.who.IsAdminCLI() && !c.reader.Native {
+		from := c.who.Connection()
 		client := memberlist.Client{Address: from.Address, Routed: from.Routed, TLS: from.TLS != nil}
 		text = []byte(c.settings.MemberList.Show(string(stored), client))
 	}
-	if c.callsServerZero() {
+	if c.expectsServerIDZero() {
 		return wire.NameServerZero(text)
 	}
 	return text
 }
 
-// ShowMemberList rewrites a reply that has the data and the stat of /zookeeper/config, so that it has the member list
+// RewriteConfigReply rewrites a reply that has the data and the stat of /zookeeper/config, so that it has the member list
 // for this client.
-func (c *Client) ShowMemberList(reply output.Reply) {
-	config := c.shownConfig(reply.Body())
+func (c *Client) RewriteConfigReply(reply output.Reply) {
+	config := c.rewrittenConfig(reply.Body())
 	reply.Clear()
 	reply.Set(config.Append(reply.Buffer()))
 }
 
-// shownConfig decodes the body of a reply with /zookeeper/config, and changes it for this client.
-func (c *Client) shownConfig(body []byte) (config wire.DataResponse) {
+// rewrittenConfig decodes the body of a reply with /zookeeper/config, and changes it for this client.
+func (c *Client) rewrittenConfig(body []byte) (config wire.DataResponse) {
 	r := wire.NewReader(body)
 	config.Decode(&r)
 	if len(config.Data) == 0 {
 		return config
 	}
-	config.Data = c.memberList(config.Data)
+	config.Data = c.configTextFor(config.Data)
 	config.Stat.DataLength = int32(len(config.Data))
 	if len(config.Data) == 0 { // a standalone ZooKeeper never writes the znode
 		config.Stat.Version = 0
@@ -54,18 +54,18 @@ func (c *Client) shownConfig(body []byte) (config wire.DataResponse) {
 	return config
 }
 
-// ShowMemberListTo rewrites the reply to a read of /zookeeper/config for this client. It also rewrites the reply to
+// RewriteReplyIfConfigRead rewrites the reply to a read of /zookeeper/config for this client. It also rewrites the reply to
 // exists, whose stat must match the one that getData returns. The state is locked.
-func (c *Client) ShowMemberListTo(op wire.OpCode, request []byte, reply output.Reply, t *tree.Tree) {
+func (c *Client) RewriteReplyIfConfigRead(op wire.OpCode, request []byte, reply output.Reply, t *tree.Tree) {
 	if op == wire.OpGetData {
-		c.ShowMemberList(reply)
+		c.RewriteConfigReply(reply)
 	}
 	if op != wire.OpExists {
 		return
 	}
 	body, res := t.Read(wire.OpGetData, request, c.reader, nil)
 	if res.Err == wire.OK {
-		config := c.shownConfig(body)
+		config := c.rewrittenConfig(body)
 		reply.Clear()
 		reply.Set(config.Stat.Append(reply.Buffer()))
 	}
@@ -77,7 +77,7 @@ func (c *Client) TranslateReconfig(body []byte) []byte {
 	var p wire.ReconfigRequest
 	r := wire.NewReader(body)
 	p.Decode(&r)
-	if !c.callsServerZero() || !r.OK() {
+	if !c.expectsServerIDZero() || !r.OK() {
 		return body
 	}
 	p.NumberServerZero()

@@ -11,15 +11,15 @@ import (
 // in the header, because kazoo raises an exception only for an error in the header, and kazoo's recipes ignore the
 // results of the steps (design note "Refusals suit the client libraries").
 
-// CompleteRefusal completes a reply whose header has this error.
-func (c *Client) CompleteRefusal(r *pipeline.Request, reply output.Reply, code wire.ErrorCode) {
+// CompleteErrorReply completes a reply whose header has this error.
+func (c *Client) CompleteErrorReply(r *pipeline.Request, reply output.Reply, code wire.ErrorCode) {
 	switch {
 	case r.Multi.WellFormed:
 		c.completeRefusedMulti(r, reply, code)
 	case c.reader.Keeper && r.Op == wire.OpMulti && code == wire.ErrMarshalling:
 		reply.Fail(wire.ErrUnimplemented) // it has a step that only ClickHouse Keeper knows
 	case code == wire.ErrMarshalling:
-		c.Fail(reply, code)
+		c.FailReply(reply, code)
 	}
 }
 
@@ -29,7 +29,7 @@ func (c *Client) completeRefusedMulti(r *pipeline.Request, reply output.Reply, c
 		failed = r.Multi.FirstGrowing
 	}
 	if r.Forbidden != nil {
-		failed = r.Forbidden.Step()
+		failed = r.Forbidden.OperationIndex()
 	}
 	if c.reader.Keeper { // ClickHouse ends its session if bytes follow an error
 		if code != wire.ErrMarshalling {

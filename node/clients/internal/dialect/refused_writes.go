@@ -21,16 +21,16 @@ func (c *Client) MemoryLimitCode() wire.ErrorCode {
 	return wire.ErrQuotaExceeded
 }
 
-// ExplainFailure logs a write that has failed because of a limit, and gives the result an error that the client can
+// LogAndTranslateFailure logs a write that has failed because of a limit, and gives the result an error that the client can
 // handle. It returns true if the client must reconnect once the tree has space again. The state is locked.
-func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree.Tree) (reconnectLater bool) {
-	if res.Err == wire.ErrNoAuth && identity.ManagesMembers(txn.Op, txn.Body) {
+func (c *Client) LogAndTranslateFailure(txn *tree.Transaction, res *tree.Result, t *tree.Tree) (reconnectLater bool) {
+	if res.Err == wire.ErrNoAuth && identity.ChangesMembership(txn.Op, txn.Body) {
 		// An operator would not have been refused by the ACL. Call Require just to log why this client is not an
 		// operator.
 		_ = c.who.Require(auth.Manage)
 	}
 	if why, refused := txn.Refused(); refused && res.Err == wire.ErrMarshalling {
-		c.explainLeader(why, res, t)
+		c.translateLeaderRefusal(why, res, t)
 		return why == tree.RefusedShare
 	}
 	index, failed := failedResult(res)
@@ -43,13 +43,13 @@ func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree
 	}
 	if failed.Err == wire.ErrQuotaExceeded {
 		counters.CountQuotaExceeded(&c.settings.Log.Counters().Namespaces, step.Path)
-		c.who.Refuse(clientlog.QuotaExceeded, clientlog.Details{Path: string(step.Path), Size: int64(len(txn.Body))})
+		c.who.LogRefusal(clientlog.QuotaExceeded, clientlog.Details{Path: string(step.Path), Size: int64(len(txn.Body))})
 		return false
 	}
 	if res.Cost > tree.TransactionCostMax {
-		c.who.Refuse(clientlog.TooCostly, clientlog.Details{Size: int64(res.Cost), Limit: tree.TransactionCostMax})
+		c.who.LogRefusal(clientlog.TooCostly, clientlog.Details{Size: int64(res.Cost), Limit: tree.TransactionCostMax})
 	} else if step.Flags.Ephemeral() {
-		c.who.Refuse(clientlog.TooManyEphemerals, clientlog.Details{Limit: int64(t.EphemeralsOf(txn.Session))})
+		c.who.LogRefusal(clientlog.TooManyEphemerals, clientlog.Details{Limit: int64(t.EphemeralsOf(txn.Session))})
 	}
 	usesExtensions := c.reader.ReplyBytesMax > 0 || step.Op >= wire.OpDeleteRecursive
 	if !usesExtensions {
@@ -58,25 +58,25 @@ func (c *Client) ExplainFailure(txn *tree.Transaction, res *tree.Result, t *tree
 	return false
 }
 
-// explainLeader is ExplainFailure for a write that the leader has refused.
-func (c *Client) explainLeader(why tree.Refusal, res *tree.Result, t *tree.Tree) {
+// translateLeaderRefusal is LogAndTranslateFailure for a write that the leader has refused.
+func (c *Client) translateLeaderRefusal(why tree.Refusal, res *tree.Result, t *tree.Tree) {
 	full, usedUp := clientlog.TreeFull, clientlog.ReserveUsedUp
-	if c.settings.DiskLimit.Explains(t.Bytes(), c.settings.TreeBytesMax) {
+	if c.settings.DiskLimit.IsCauseOfRefusal(t.Bytes(), c.settings.TreeBytesMax) {
 		full, usedUp = clientlog.TreeFillsDisks, clientlog.DiskReserveUsedUp
 	}
 	switch why {
 	case tree.RefusedGrowth, tree.RefusedShare:
-		c.who.Refuse(full, clientlog.Details{})
+		c.who.LogRefusal(full, clientlog.Details{})
 		res.Err = c.MemoryLimitCode()
 	case tree.RefusedReserve:
-		c.who.Refuse(usedUp, clientlog.Details{})
+		c.who.LogRefusal(usedUp, clientlog.Details{})
 		if c.SurvivesReconnect() {
 			res.Err = ErrNoReply
 		}
 	case tree.RefusedWrap:
-		c.who.Refuse(clientlog.VersionWraps, clientlog.Details{})
+		c.who.LogRefusal(clientlog.VersionWraps, clientlog.Details{})
 	case tree.RefusedTooLong:
-		c.who.Refuse(clientlog.TooLongForLog, clientlog.Details{})
+		c.who.LogRefusal(clientlog.TooLongForLog, clientlog.Details{})
 	case tree.RefusedOvertaken: // the leader refuses only attaches in this way, never writes
 	}
 }

@@ -34,8 +34,8 @@ func (c *Client) replyLimit() int {
 // HasReplyLimit reports whether LimitReadReply can refuse anything.
 func (c *Client) HasReplyLimit() bool { return c.replyLimit() > 0 }
 
-// Accepts reports whether a body of this length is within the client's limits.
-func (c *Client) Accepts(bodyBytes int) bool {
+// AcceptsReplySize reports whether a body of this length is within the client's limits.
+func (c *Client) AcceptsReplySize(bodyBytes int) bool {
 	if limit := c.replyLimit(); limit > 0 && wire.ReplyHeaderBytes+bodyBytes > limit {
 		return false
 	}
@@ -67,8 +67,8 @@ func (c *Client) LimitReadReply(r *pipeline.Request, reply output.Reply) (refuse
 // refuseReply replaces the reply by an error, and logs the refusal.
 func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int, code wire.ErrorCode) {
 	size := reply.PayloadBytes()
-	c.Fail(reply, code)
-	c.who.Refuse(clientlog.ReplyTooLong,
+	c.FailReply(reply, code)
+	c.who.LogRefusal(clientlog.ReplyTooLong,
 		clientlog.Details{
 			Subject: r.Op.String(),
 			Path:    string(pipeline.PathOf(r.Op, r.Body)),
@@ -88,10 +88,10 @@ func (c *Client) RefuseLongRead(op wire.OpCode, body, path []byte) (disconnect b
 	limit := int64(c.reader.BytesMax())
 	handlesError := c.reader.Native || c.reader.Keeper
 	if op == wire.OpMultiRead && !handlesError && hasSeveralReads(body) {
-		c.who.Refuse(clientlog.MultiReadTooLong, clientlog.Details{Limit: limit})
+		c.who.LogRefusal(clientlog.MultiReadTooLong, clientlog.Details{Limit: limit})
 		return true
 	}
-	c.reportLong("reply", clientlog.ReadTooLong, clientlog.Details{Subject: op.String(), Path: string(path), Limit: limit})
+	c.logOversized("reply", clientlog.ReadTooLong, clientlog.Details{Subject: op.String(), Path: string(path), Limit: limit})
 	return false
 }
 
@@ -103,16 +103,16 @@ func hasSeveralReads(multiRead []byte) bool {
 	return more
 }
 
-// NoteReply warns of a reply that is, or will soon be, too long for a client with the same limit as the server. It does
+// WarnIfReplyNearLimit warns of a reply that is, or will soon be, too long for a client with the same limit as the server. It does
 // not warn of a multiRead, which is long because of the client's batching, and not because of one znode.
-func (c *Client) NoteReply(op wire.OpCode, path []byte, size int) {
-	// The remaining work is in noteLongReply, so that the compiler can inline this function.
+func (c *Client) WarnIfReplyNearLimit(op wire.OpCode, path []byte, size int) {
+	// The remaining work is in warnOfLongReply, so that the compiler can inline this function.
 	if size > c.settings.FrameBytesMax/2 {
-		c.noteLongReply(op, path, size)
+		c.warnOfLongReply(op, path, size)
 	}
 }
 
-func (c *Client) noteLongReply(op wire.OpCode, path []byte, size int) {
+func (c *Client) warnOfLongReply(op wire.OpCode, path []byte, size int) {
 	if !c.nearsFrameLimit(size) || op == wire.OpMultiRead || c.reader.Native {
 		return
 	}
@@ -120,5 +120,5 @@ func (c *Client) noteLongReply(op wire.OpCode, path []byte, size int) {
 	if size > c.settings.FrameBytesMax {
 		r = clientlog.OverlongReply
 	}
-	c.reportLong("reply", r, clientlog.Details{Path: string(path), Size: int64(size), Limit: int64(c.settings.FrameBytesMax)})
+	c.logOversized("reply", r, clientlog.Details{Path: string(path), Size: int64(size), Limit: int64(c.settings.FrameBytesMax)})
 }

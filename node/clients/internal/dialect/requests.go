@@ -23,35 +23,35 @@ const (
 	headersBytes = wire.FrameHeaderBytes + wire.RequestHeaderBytes
 )
 
-// AllowCopies raises the limit for the requests of an operator who copies another cluster.
-func (c *Client) AllowCopies() { c.frameBytesMax = mirrorFrameBytesMax }
+// RaiseLimitForMirroring raises the limit for the requests of an operator who copies another cluster.
+func (c *Client) RaiseLimitForMirroring() { c.frameBytesMax = mirrorFrameBytesMax }
 
-// NoteLibrary raises the limit if the client has turned out to be ClickHouse.
-func (c *Client) NoteLibrary() {
+// RaiseLimitIfClickHouse raises the limit if the client has turned out to be ClickHouse.
+func (c *Client) RaiseLimitIfClickHouse() {
 	if c.reader.Keeper {
 		c.frameBytesMax = max(c.frameBytesMax, keeperFrameBytesMax)
 	}
 }
 
-// NextRequest is input.Buffer.Frame with the size limit for the request's operation. Only the goroutine that steps the
+// NextRequest is input.Buffer.PeekFrame with the size limit for the request's operation. Only the goroutine that steps the
 // connection calls it, and needs no lock.
 func (c *Client) NextRequest(in *input.Buffer) (payload []byte, ok bool) {
-	payload, ok = in.Frame(c.settings.FrameBytesMax)
+	payload, ok = in.PeekFrame(c.settings.FrameBytesMax)
 	if ok {
 		return payload, true
 	}
 	b := in.Bytes()
 	if len(b) >= headersBytes {
-		return in.Frame(c.requestLimit(pipeline.OpOf(b[wire.FrameHeaderBytes:])))
+		return in.PeekFrame(c.requestLimit(pipeline.OpOf(b[wire.FrameHeaderBytes:])))
 	}
-	in.Expect(headersBytes)
+	in.SetFrameLength(headersBytes)
 	_, ok = wire.FrameLength([4]byte(b), max(c.frameBytesMax, setWatchesBytesMax))
 	return nil, ok
 }
 
 func (c *Client) requestLimit(op wire.OpCode) int {
 	switch {
-	case pipeline.IsRenewal(op):
+	case pipeline.IsSetWatches(op):
 		return max(c.settings.FrameBytesMax, setWatchesBytesMax)
 	case c.frameBytesMax == keeperFrameBytesMax && op != wire.OpMultiRead:
 		return c.settings.FrameBytesMax
@@ -59,12 +59,12 @@ func (c *Client) requestLimit(op wire.OpCode) int {
 	return c.frameBytesMax
 }
 
-// RefuseFrame logs a frame that is too long or has no valid length. b has the frame's first bytes, which usually
+// LogInvalidFrame logs a frame that is too long or has no valid length. b has the frame's first bytes, which usually
 // include the path if the client is in a session.
-func (c *Client) RefuseFrame(b []byte, inSession bool) {
+func (c *Client) LogInvalidFrame(b []byte, inSession bool) {
 	const tlsHandshake, tlsMajorVersion = 0x16, 3
 	if !inSession && b[0] == tlsHandshake && b[1] == tlsMajorVersion {
-		c.who.Refuse(clientlog.TLSAtPlainPort, clientlog.Details{})
+		c.who.LogRefusal(clientlog.TLSAtPlainPort, clientlog.Details{})
 		return
 	}
 	d := clientlog.Details{Size: int64(binary.BigEndian.Uint32(b)), Limit: int64(c.frameBytesMax)}
@@ -73,7 +73,7 @@ func (c *Client) RefuseFrame(b []byte, inSession bool) {
 		d.Limit = int64(c.requestLimit(op))
 		d.Path = string(pipeline.PathOf(op, b[headersBytes:]))
 	}
-	c.reportLong("request", clientlog.RequestTooLong, d)
+	c.logOversized("request", clientlog.RequestTooLong, d)
 }
 
 // nearsFrameLimit reports whether a message is long enough to warn of. ClickHouse has no such limit.
@@ -81,14 +81,14 @@ func (c *Client) nearsFrameLimit(bytes int) bool {
 	return bytes > c.settings.FrameBytesMax/4*3 && !c.reader.Keeper
 }
 
-// NoteWrite warns of a write that is close to the size limit. It ignores writes that are long on purpose: the multis of
+// WarnIfWriteNearLimit warns of a write that is close to the size limit. It ignores writes that are long on purpose: the multis of
 // zabkeeper's own commands, and the batches that a live migration copies (OpMirror).
-func (c *Client) NoteWrite(op wire.OpCode, body []byte) {
+func (c *Client) WarnIfWriteNearLimit(op wire.OpCode, body []byte) {
 	size := wire.RequestHeaderBytes + len(body)
 	longOnPurpose := op == wire.OpMirror || op == wire.OpMulti && c.reader.Native
 	if !c.nearsFrameLimit(size) || longOnPurpose {
 		return
 	}
-	c.reportLong("request", clientlog.LongWrite,
+	c.logOversized("request", clientlog.LongWrite,
 		clientlog.Details{Path: string(pipeline.PathOf(op, body)), Size: int64(size), Limit: int64(c.settings.FrameBytesMax)})
 }

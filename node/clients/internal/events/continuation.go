@@ -9,17 +9,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// CanContinue reports whether a replay can give a session all events after z. The state is locked.
-func (f *Feed) CanContinue(session uint64, z zxid.Zxid) bool {
+// CanReplayAfter reports whether a replay can give a session all events after z. The state is locked.
+func (f *Feed) CanReplayAfter(session uint64, z zxid.Zxid) bool {
 	t := f.hub.state.Current().Tree
 	began, exists := t.SessionBeginning(session)
-	return exists && began <= z && f.eventsSuffice(z) && t.HasEvents(tree.Absence{Since: z})
+	return exists && began <= z && f.historyCovers(z) && t.HasEvents(tree.Absence{Since: z})
 }
 
-// Continue adds missed events to the output of a connection that a sidecar resumes. It also copies the receipts into
+// SendMissedEvents adds missed events to the output of a connection that a sidecar resumes. It also copies the receipts into
 // the output, which are the replies to the writes of the previous connection. Like any reply, each receipt is placed
 // after the events of its transaction.
-func (f *Feed) Continue(missed *tree.MissedEvents, receipts [][]byte) {
+func (f *Feed) SendMissedEvents(missed *tree.MissedEvents, receipts [][]byte) {
 	c := &cursor{MissedEvents: missed, feed: f, receipts: slices.Concat(receipts...)}
 	f.out.AddSource(c, missed.Bytes()+len(c.receipts), nil)
 }

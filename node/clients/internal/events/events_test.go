@@ -28,7 +28,7 @@ func TestWhoAsksForAReplay(t *testing.T) {
 		"watches that can miss nothing": {body: onlyData, toAll: true},
 	} {
 		feed := NewFeed(NewHub(s.State, s.Log, test.toAll, 1000), nil, s.Client(), nil)
-		req, asks := feed.ReplayRequest(wire.OpSetWatches2, test.body, 1000)
+		req, asks := feed.ParseReplayRequest(wire.OpSetWatches2, test.body, 1000)
 		require.Equal(t, test.asks, asks, name)
 		require.Equal(t, test.exact, req.exact, name)
 	}

@@ -103,7 +103,7 @@ func (f *Feed) Add(ev *tree.Event) {
 	if f.who.MaySee(ev) {
 		frame := ev.Frame()
 		f.out.AddEvents(frame)
-		f.stats.Event(ev.Path, len(frame))
+		f.stats.CountEvent(ev.Path, len(frame))
 	}
 }
 
@@ -113,7 +113,7 @@ const fewEventBytes = 1 << 10
 
 // AddBatch adds the connection's events of the batch that the hub has last counted.
 func (f *Feed) AddBatch(events *tree.Events) {
-	held := heldEvents{events, f, f.who.Reader().Identities}
+	held := heldEvents{events, f, f.who.TreeReader().Identities}
 	if events.Bytes > fewEventBytes {
 		f.out.AddSource(new(held), events.Bytes, f.hub.batchMemory)
 		return
@@ -134,7 +134,7 @@ type heldEvents struct {
 func (h *heldEvents) Next(empty []byte) ([]byte, bool) {
 	h.Guard = h.feed.who.Guard()
 	b, count := h.Append(empty, h.ids, output.BufferBytesMax)
-	h.feed.who.ReportEvents()
-	h.feed.stats.Events(count, len(b))
+	h.feed.who.LogWithheldEvents()
+	h.feed.stats.CountEvents(count, len(b))
 	return b, h.Done()
 }

@@ -25,9 +25,9 @@ type Replay struct {
 	exact   bool // the client wants all events or none, and the reply tells it which
 }
 
-// ReplayRequest decodes a setWatches, and reports whether its client gets missed events: either because the request
+// ParseReplayRequest decodes a setWatches, and reports whether its client gets missed events: either because the request
 // asks for them, or because the server replays them to all clients.
-func (f *Feed) ReplayRequest(op wire.OpCode, body []byte, timeoutMs int32) (req Replay, asks bool) {
+func (f *Feed) ParseReplayRequest(op wire.OpCode, body []byte, timeoutMs int32) (req Replay, asks bool) {
 	r := wire.NewReader(body)
 	switch {
 	case op == wire.OpSetWatches2:
@@ -65,13 +65,13 @@ func (f *Feed) Replay(req *Replay, sessionBegan zxid.Zxid, dst []byte) []byte {
 	if req.exact && f.who.Guard() != nil {
 		return dst
 	}
-	if req.exact && !f.eventsSuffice(req.absence.Since) {
+	if req.exact && !f.historyCovers(req.absence.Since) {
 		return dst
 	}
 	t := f.hub.state.Current().Tree
 	complete := t.HasEvents(req.absence)
 	if !complete {
-		f.noteShortHistory(t)
+		f.warnOfShortHistory(t)
 	}
 	if req.exact && !complete {
 		return dst
@@ -86,27 +86,27 @@ func (f *Feed) Replay(req *Replay, sessionBegan zxid.Zxid, dst []byte) []byte {
 	return dst
 }
 
-// eventsSuffice reports whether the transaction z is part of this server's history, so that the events after z are all
+// historyCovers reports whether the transaction z is part of this server's history, so that the events after z are all
 // that the client lacks. Otherwise the client must read everything again.
-func (f *Feed) eventsSuffice(z zxid.Zxid) bool {
+func (f *Feed) historyCovers(z zxid.Zxid) bool {
 	// If the disks were rolled back, the client may have seen transactions that no longer exist.
 	return slices.ContainsFunc(f.hub.state.Current().Spans, func(s record.Span) bool { return s.Epoch == z.Epoch() && s.Last >= z.Counter() })
 }
 
-func (f *Feed) noteShortHistory(t *tree.Tree) {
+func (f *Feed) warnOfShortHistory(t *tree.Tree) {
 	_, limit := t.KeptEventBytes()
 	if limit == 0 { // the operator has turned the history off
-		f.hub.log.Count(clientlog.ShortHistory)
+		f.hub.log.CountRefusal(clientlog.ShortHistory)
 		return
 	}
-	f.who.Refuse(clientlog.ShortHistory, clientlog.Details{Limit: limit})
+	f.who.LogRefusal(clientlog.ShortHistory, clientlog.Details{Limit: limit})
 }
 
 // cursor is an output.Source that searches the history.
 type cursor struct {
 	*tree.MissedEvents
 	feed     *Feed
-	receipts []byte // frames of replies that go between the events; see Continue
+	receipts []byte // frames of replies that go between the events; see SendMissedEvents
 	pinned   int    // how many parts of the history it keeps in memory after the history has dropped them
 }
 
@@ -122,21 +122,21 @@ func (c *cursor) Next(b []byte) ([]byte, bool) {
 	if c.Done() {
 		b = append(b, c.receipts...)
 	}
-	c.feed.stats.Events(count, len(b))
+	c.feed.stats.CountEvents(count, len(b))
 	return b, c.Done()
 }
 
-// CountDropped counts as unread output the events that the history has dropped, but that this feed is still replaying.
+// ChargeEvictedEvents counts as unread output the events that the history has dropped, but that this feed is still replaying.
 // The event loop calls it, with the state locked.
-func (f *Feed) CountDropped() {
+func (f *Feed) ChargeEvictedEvents() {
 	for source, pin := range f.out.Sources() {
 		if c, ok := source.(*cursor); ok {
-			f.hub.pinDropped(c, pin)
+			f.hub.pinEvictedEvents(c, pin)
 		}
 	}
 }
 
-func (h *Hub) pinDropped(c *cursor, pin func(*output.Shared)) {
+func (h *Hub) pinEvictedEvents(c *cursor, pin func(*output.Shared)) {
 	seen := 0
 	for number, bytes := range c.Dropped(h.state.Current().Tree) {
 		seen++
@@ -151,8 +151,8 @@ func (h *Hub) pinDropped(c *cursor, pin func(*output.Shared)) {
 	}
 }
 
-// ForgetDropped forgets the dropped events that no replay needs any more, and returns how many parts are left.
-func (h *Hub) ForgetDropped() (left int) {
+// ReleaseEvictedEvents forgets the dropped events that no replay needs any more, and returns how many parts are left.
+func (h *Hub) ReleaseEvictedEvents() (left int) {
 	maps.DeleteFunc(h.dropped, func(_ uint32, s *output.Shared) bool { return !s.Held() })
 	return len(h.dropped)
 }

@@ -96,13 +96,13 @@ func (a *Admitter) Decide(req *wire.ConnectRequest, who *identity.Client, mode s
 		}
 		return TurnAway
 	}
-	if a.isAhead(zxid.Zxid(req.LastZxidSeen), who) {
+	if a.isClientAhead(zxid.Zxid(req.LastZxidSeen), who) {
 		return TurnAway
 	}
 	if !a.admitsSession(req, who) {
 		return TurnAway
 	}
-	if a.state.Serving().Stopping() {
+	if a.state.ServingState().Stopping() {
 		return TurnAway
 	}
 	// The throttle comes last, so that only a client that gets its session uses up tokens.
@@ -121,22 +121,22 @@ func (a *Admitter) modeAdmits(req *wire.ConnectRequest, who *identity.Client, mo
 	case state.ReadOnly:
 		return req.ReadOnly
 	case state.Hidden, state.Mirrored:
-		return a.seesMirror(req, who, mode)
+		return a.mayConnectToMirror(req, who, mode)
 	default:
 		return false
 	}
 }
 
-// seesMirror reports whether a client may connect while the tree is a copy of another cluster's.
-func (a *Admitter) seesMirror(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
-	if !a.beganHere(uint64(req.SessionID)) {
+// mayConnectToMirror reports whether a client may connect while the tree is a copy of another cluster's.
+func (a *Admitter) mayConnectToMirror(req *wire.ConnectRequest, who *identity.Client, mode state.Mode) bool {
+	if !a.isSessionOfThisCluster(uint64(req.SessionID)) {
 		return false // sessions of that cluster must stay there
 	}
 	if mode == state.Mirrored {
 		return true
 	}
 	// A hidden copy is only for operators. zabkeeper's own commands claim to be operators in their connect request.
-	// They are let in here, but may still have to log in; see identity.Client.Check.
+	// They are let in here, but may still have to log in; see identity.Client.CheckRequest.
 	if req.Operator {
 		return true
 	}
@@ -145,10 +145,10 @@ func (a *Admitter) seesMirror(req *wire.ConnectRequest, who *identity.Client, mo
 	return req.ReadOnly && who.May(auth.Manage)
 }
 
-// beganHere reports whether a session began in this cluster, and not in the one that it copies. The first byte of
+// isSessionOfThisCluster reports whether a session began in this cluster, and not in the one that it copies. The first byte of
 // zabkeeper's session ids is 0, except for local sessions. In ZooKeeper's ids, that byte is the number of a server.
-// That number can be 0 too, so beganHere also looks the session up in the tree.
-func (a *Admitter) beganHere(session uint64) bool {
+// That number can be 0 too, so isSessionOfThisCluster also looks the session up in the tree.
+func (a *Admitter) isSessionOfThisCluster(session uint64) bool {
 	if !tree.IsLocalSession(session) && session>>56 != 0 {
 		return false
 	}

@@ -37,16 +37,16 @@ func TestVerdicts(t *testing.T) {
 		require.Equal(t, test.want, admitter.Decide(&test.req, s.Client(), test.mode), "%+v", test)
 	}
 	// Otherwise an interrupted copy could not continue with local sessions.
-	require.True(t, admitter.beganHere(tree.LocalSessionBit|5))
+	require.True(t, admitter.isSessionOfThisCluster(tree.LocalSessionBit|5))
 }
 
 func TestOvertakenAttachIsRepeatedOnlyWhileItsClientWaits(t *testing.T) {
 	var a Attempt
 	a.Begin(&wire.ConnectRequest{SessionID: 5}, 2000, state.ReadWrite, time.Second)
-	require.Equal(t, tree.OpAttachSession, a.Submit(1, host{}).Op)
-	require.False(t, a.NoteOvertaken(1501*time.Millisecond))
-	require.False(t, a.Repeat())
-	require.True(t, a.NoteOvertaken(1500*time.Millisecond))
-	require.True(t, a.Repeat())
+	require.Equal(t, tree.OpAttachSession, a.SessionTransaction(1, host{}).Op)
+	require.False(t, a.OnStaleAttach(1501*time.Millisecond))
+	require.False(t, a.ShouldRetry())
+	require.True(t, a.OnStaleAttach(1500*time.Millisecond))
+	require.True(t, a.ShouldRetry())
 	require.False(t, a.Submitted())
 }

@@ -44,10 +44,10 @@ func (a *Attempt) Begin(req *wire.ConnectRequest, timeoutMs int32, mode state.Mo
 	a.waitsUntil.Store(int64(now + min(leaderWaitMax, timeout/4)))
 }
 
-// KeepTimeout raises the wanted timeout to the one that the session has, unless the client has asked for less. Another
+// KeepExistingTimeout raises the wanted timeout to the one that the session has, unless the client has asked for less. Another
 // server with a higher limit may have granted it, and the client relies on it (rule timeouts-never-shrink-unasked).
-// KeepTimeout locks the state.
-func (a *Attempt) KeepTimeout(shared *state.Shared) {
+// KeepExistingTimeout locks the state.
+func (a *Attempt) KeepExistingTimeout(shared *state.Shared) {
 	if a.wanted.ID == 0 {
 		return
 	}
@@ -61,8 +61,8 @@ func (a *Attempt) KeepTimeout(shared *state.Shared) {
 // Begun reports whether the client has asked for a session.
 func (a *Attempt) Begun() bool { return a.waitsUntil.Load() != 0 }
 
-// Wanted returns the session that the client has asked for. The id is 0 for a new one.
-func (a *Attempt) Wanted() tree.Session { return a.wanted }
+// RequestedSession returns the session that the client has asked for. The id is 0 for a new one.
+func (a *Attempt) RequestedSession() tree.Session { return a.wanted }
 
 // Mode returns the mode in which the client was admitted.
 func (a *Attempt) Mode() state.Mode { return a.mode }
@@ -70,14 +70,14 @@ func (a *Attempt) Mode() state.Mode { return a.mode }
 // Submitted reports whether the event loop has the transaction for the session.
 func (a *Attempt) Submitted() bool { return a.submitted }
 
-// MayHaveGivenUp reports whether the client has waited so long for its session that it may have tried another server.
-func (a *Attempt) MayHaveGivenUp(now time.Duration) bool {
+// ClientMayHaveTimedOut reports whether the client has waited so long for its session that it may have tried another server.
+func (a *Attempt) ClientMayHaveTimedOut(now time.Duration) bool {
 	until := a.waitsUntil.Load()
 	return until != 0 && int64(now) > until
 }
 
-// Submit returns the transaction that creates the session, or attaches it to the connection with this number.
-func (a *Attempt) Submit(connection uint64, host worker.Host) tree.Transaction {
+// SessionTransaction returns the transaction that creates the session, or attaches it to the connection with this number.
+func (a *Attempt) SessionTransaction(connection uint64, host worker.Host) tree.Transaction {
 	a.submitted = true
 	txn := tree.Transaction{Op: tree.OpAttachSession, Session: a.wanted.ID}
 	if a.wanted.ID == 0 {
@@ -88,19 +88,19 @@ func (a *Attempt) Submit(connection uint64, host worker.Host) tree.Transaction {
 	return txn
 }
 
-// NoteOvertaken notes that the leader has refused the attach, because it has ordered another attach of the same session
+// OnStaleAttach notes that the leader has refused the attach, because it has ordered another attach of the same session
 // first. It reports whether to repeat the attach. Only the client knows which of the two connections it wants, so the
 // attach is repeated only while the client is sure to be still waiting here. The event loop calls it.
-func (a *Attempt) NoteOvertaken(now time.Duration) (repeat bool) {
-	if a.MayHaveGivenUp(now) {
+func (a *Attempt) OnStaleAttach(now time.Duration) (repeat bool) {
+	if a.ClientMayHaveTimedOut(now) {
 		return false
 	}
 	a.overtaken = true
 	return true
 }
 
-// Repeat reports whether the attach must be submitted again. If so, it resets the attempt to unsubmitted.
-func (a *Attempt) Repeat() bool {
+// ShouldRetry reports whether the attach must be submitted again. If so, it resets the attempt to unsubmitted.
+func (a *Attempt) ShouldRetry() bool {
 	if !a.overtaken {
 		return false
 	}
@@ -109,9 +109,9 @@ func (a *Attempt) Repeat() bool {
 	return true
 }
 
-// Reply returns the frame that answers the connect request with the session s. An empty s tells the client that its
+// ConnectResponse returns the frame that answers the connect request with the session s. An empty s tells the client that its
 // session has expired.
-func (a *Attempt) Reply(s *tree.Session, readOnly bool) []byte {
+func (a *Attempt) ConnectResponse(s *tree.Session, readOnly bool) []byte {
 	reply := wire.ConnectResponse{
 		TimeoutMs:   s.TimeoutMs,
 		SessionID:   int64(s.ID),

@@ -20,25 +20,25 @@ type missingZxid struct {
 	at   time.Duration
 }
 
-// isAhead reports whether a client has seen a transaction that this server has not applied, so that it must be refused.
-func (a *Admitter) isAhead(seen zxid.Zxid, who *identity.Client) bool {
+// isClientAhead reports whether a client has seen a transaction that this server has not applied, so that it must be refused.
+func (a *Admitter) isClientAhead(seen zxid.Zxid, who *identity.Client) bool {
 	applied := a.state.Applied()
 	if seen <= applied {
 		return false
 	}
-	if a.mayOnlyLag(seen, applied) {
-		a.log.Count(clientlog.ClientAhead)
+	if a.isExplainedByLag(seen, applied) {
+		a.log.CountRefusal(clientlog.ClientAhead)
 		return true
 	}
 	cause := fmt.Errorf("the client has seen %s, and this server %s; unless this server only lags, the client comes from "+
 		"another cluster, or this cluster has lost data; before you restart the client, see %s", seen, applied, remedy.Procedure)
-	who.Refuse(clientlog.ClientAhead, clientlog.Details{Cause: cause})
+	who.LogRefusal(clientlog.ClientAhead, clientlog.Details{Cause: cause})
 	return true
 }
 
-// mayOnlyLag reports whether the usual lag can explain that a client is ahead. Every follower of a healthy cluster is a
+// isExplainedByLag reports whether the usual lag can explain that a client is ahead. Every follower of a healthy cluster is a
 // few transactions behind at times, so the server warns only if it has not caught up within catchUpTime.
-func (a *Admitter) mayOnlyLag(seen, applied zxid.Zxid) bool {
+func (a *Admitter) isExplainedByLag(seen, applied zxid.Zxid) bool {
 	if seen.Epoch() != applied.Epoch() {
 		return false
 	}

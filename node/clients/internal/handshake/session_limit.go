@@ -33,7 +33,7 @@ func (a *Admitter) admitsSession(req *wire.ConnectRequest, who *identity.Client)
 	if bytes <= limit+limit/4 && (req.Operator || who.May(auth.Manage)) {
 		return true
 	}
-	who.Refuse(clientlog.SessionsFull, clientlog.Details{Limit: limit})
+	who.LogRefusal(clientlog.SessionsFull, clientlog.Details{Limit: limit})
 	return false
 }
 

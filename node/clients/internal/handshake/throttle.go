@@ -73,7 +73,7 @@ func (b *tokenBucket) take(cost int, now time.Duration, random float64) bool {
 	defer b.mu.Unlock()
 	b.refill(now)
 	b.missing.Add(o.Tokens - b.tokens)
-	b.adjustDrop(now)
+	b.adjustDropChance(now)
 	if random < b.dropShare || b.tokens < cost {
 		return false
 	}
@@ -93,8 +93,8 @@ func (b *tokenBucket) refill(now time.Duration) {
 	b.tokens += int(min(missing, useful*int64(b.opt.FillCount)))
 }
 
-// adjustDrop adjusts the share that is refused at random. b.mu is held.
-func (b *tokenBucket) adjustDrop(now time.Duration) {
+// adjustDropChance adjusts the share that is refused at random. b.mu is held.
+func (b *tokenBucket) adjustDropChance(now time.Duration) {
 	o := &b.opt
 	if o.FreezeTime <= 0 || now-b.dropChangedAt < o.FreezeTime {
 		return
@@ -131,7 +131,7 @@ func (a *Admitter) TokenDeficit() TokenDeficit { return a.bucket.deficit() }
 func (a *Admitter) takeTokens(who *identity.Client, renewed, local bool) bool {
 	taken := a.bucket.take(a.bucket.weight(renewed, local), a.host.Now(), a.randomForBucket())
 	if !taken {
-		who.Refuse(clientlog.ConnectionThrottled, clientlog.Details{})
+		who.LogRefusal(clientlog.ConnectionThrottled, clientlog.Details{})
 	}
 	return taken
 }

@@ -15,7 +15,7 @@ import (
 // is in Client.reader.
 type accessState struct {
 	rules     *access.Rules // the rules for which the guard was made; nil if it must be made again
-	refusedBy *access.Rules // the first rules that have refused the client; see RefusedByOtherRules
+	refusedBy *access.Rules // the first rules that have refused the client; see RefusedByOutdatedRules
 	names     string        // its identities, for the log; "" until they are needed
 }
 
@@ -34,7 +34,7 @@ func (c *Client) Guard() *access.Guard {
 }
 
 func (c *Client) newGuard(rules *access.Rules) *access.Guard {
-	if c.from.Internal || auth.IsSuper(c.list) {
+	if c.from.Internal || auth.IsSuperUser(c.list) {
 		return nil
 	}
 	var ids []access.Identity
@@ -47,8 +47,8 @@ func (c *Client) newGuard(rules *access.Rules) *access.Guard {
 	return rules.Guard(ids)
 }
 
-// forgetGuard must be called when the client's identities change.
-func (c *Client) forgetGuard() {
+// resetGuard must be called when the client's identities change.
+func (c *Client) resetGuard() {
 	c.reader.Guard = nil
 	c.access = accessState{refusedBy: c.access.refusedBy}
 }
@@ -58,19 +58,19 @@ func (c *Client) reportRefusal(operation string, r access.Refusal) (logged bool)
 	if !r.Trial {
 		c.access.refusedBy = cmp.Or(c.access.refusedBy, c.access.rules)
 	}
-	return c.authorizer.reportRefusal(r, c.Names(), clientlog.Request{Client: c.remote, Operation: operation, Path: r.Path})
+	return c.authorizer.reportRefusal(r, c.IdentityNames(), clientlog.Request{Client: c.remote, Operation: operation, Path: r.Path})
 }
 
-// Names returns the client's identities for the log.
-func (c *Client) Names() string {
+// IdentityNames returns the client's identities for the log.
+func (c *Client) IdentityNames() string {
 	if c.access.names == "" {
-		c.access.names = publicNames(c.list)
+		c.access.names = redactedNames(c.list)
 	}
 	return c.access.names
 }
 
-// publicNames returns identities as the rules name them, but without hashes of passwords.
-func publicNames(ids []tree.Identity) string {
+// redactedNames returns identities as the rules name them, but without hashes of passwords.
+func redactedNames(ids []tree.Identity) string {
 	var names []string
 	for _, id := range ids {
 		if id.Scheme != tree.SchemeAnyUser {
@@ -80,10 +80,10 @@ func publicNames(ids []tree.Identity) string {
 	return strings.Join(names, " ")
 }
 
-// ReportRead counts and logs what the guard has refused during a read, if anything. A refusal goes to the audit log
+// LogRefusedRead counts and logs what the guard has refused during a read, if anything. A refusal goes to the audit log
 // only if it passes the rate limit of the server's log. Without that limit, refused reads could fill the audit log's
 // queue, and entries for changes would be dropped.
-func (c *Client) ReportRead(op wire.OpCode) {
+func (c *Client) LogRefusedRead(op wire.OpCode) {
 	if !c.reader.Guard.Refused() {
 		return
 	}
@@ -93,8 +93,8 @@ func (c *Client) ReportRead(op wire.OpCode) {
 	}
 }
 
-// ReportEvents counts and logs that the guard has withheld events, if it has.
-func (c *Client) ReportEvents() {
+// LogWithheldEvents counts and logs that the guard has withheld events, if it has.
+func (c *Client) LogWithheldEvents() {
 	if c.reader.Guard.Refused() {
 		c.reportRefusal("event", c.reader.Guard.Take())
 	}
@@ -106,7 +106,7 @@ func (c *Client) MaySee(ev *tree.Event) bool {
 		return false
 	}
 	allowed := c.Guard().Allows([]byte(ev.Path), access.Read)
-	c.ReportEvents()
+	c.LogWithheldEvents()
 	return allowed
 }
 
@@ -114,15 +114,15 @@ func (c *Client) MaySee(ev *tree.Event) bool {
 // (trial = true).
 func (c *Client) RefusedByRules() bool { return c.access.refusedBy != nil }
 
-// RefusedByOtherRules reports whether the client has been refused by rules that are no longer in force. The server then
+// RefusedByOutdatedRules reports whether the client has been refused by rules that are no longer in force. The server then
 // closes the connection, because a recipe such as a lock or a cache that has got an error, or has missed an event,
 // tries again only after a reconnect.
-func (c *Client) RefusedByOtherRules(current *access.Rules) bool {
+func (c *Client) RefusedByOutdatedRules(current *access.Rules) bool {
 	return c.access.refusedBy != nil && c.access.refusedBy != current
 }
 
 func (c *Client) auditRefusal(operation string, r access.Refusal) {
 	if c.authorizer.audit != nil {
-		c.authorizer.audit.Refusal(c.Actor(), operation, r)
+		c.authorizer.audit.LogRefusal(c.AuditActor(), operation, r)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // and the access rules.
 type Authorizer struct {
 	providers *auth.Providers
-	operators auth.Operators
+	operators auth.AdminAddresses
 	settings  tree.Settings
 	state     *state.Shared
 	log       *clientlog.Log
@@ -21,7 +21,7 @@ type Authorizer struct {
 }
 
 // NewAuthorizer returns the Authorizer of a server.
-func NewAuthorizer(providers *auth.Providers, operators auth.Operators, settings tree.Settings, shared *state.Shared, log *clientlog.Log,
+func NewAuthorizer(providers *auth.Providers, operators auth.AdminAddresses, settings tree.Settings, shared *state.Shared, log *clientlog.Log,
 	audit *audittrail.Trail,
 ) *Authorizer {
 	return &Authorizer{providers, operators, settings, shared, log, audit}
@@ -30,21 +30,21 @@ func NewAuthorizer(providers *auth.Providers, operators auth.Operators, settings
 // Rules returns the access rules in force; nil for none.
 func (a *Authorizer) Rules() *access.Rules { return a.providers.Policy().Rules }
 
-func (a *Authorizer) admit(need auth.Need, from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
+func (a *Authorizer) admit(need auth.Action, from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
 	gate := auth.Gate{Logins: a.providers, Operators: a.operators}
 	return gate.Admit(need, from, ids)
 }
 
-// Admit returns nil if a client without a login may do what the given auth.Need describes. Otherwise it logs and
+// Admit returns nil if a client without a login may do what the given auth.Action describes. Otherwise it logs and
 // returns the refusal.
-func (a *Authorizer) Admit(need auth.Need, from *auth.Connection, remote string) *auth.RefusalError {
+func (a *Authorizer) Admit(need auth.Action, from *auth.Connection, remote string) *auth.RefusalError {
 	return a.logRefusal(a.admit(need, from, nil), remote)
 }
 
 // logRefusal logs and returns r, which may be nil.
 func (a *Authorizer) logRefusal(r *auth.RefusalError, remote string) *auth.RefusalError {
 	if r != nil {
-		a.log.Refuse(clientlog.NotAdmitted, remote, clientlog.Details{Subject: r.Cause, Setting: r.Setting})
+		a.log.LogRefusal(clientlog.NotAdmitted, remote, clientlog.Details{Subject: r.Cause, Setting: r.Setting})
 	}
 	return r
 }
@@ -66,5 +66,5 @@ func (a *Authorizer) reportRefusal(r access.Refusal, who string, first clientlog
 	} else {
 		a.log.Counters().AccessRefused.Add(1)
 	}
-	return a.log.Notify(n, first)
+	return a.log.LogNotice(n, first)
 }

@@ -12,15 +12,15 @@ import (
 // SetBackupToken records whether the client has proved a token that may copy the data.
 func (c *Client) SetBackupToken(valid bool) { c.hasToken = valid }
 
-// MayCopy returns the error with which a wire.OpCopy is refused, or wire.OK. The first result is set if the client has its
+// CheckBackupAccess returns the error with which a wire.OpCopy is refused, or wire.OK. The first result is set if the client has its
 // right only because of where it runs.
-func (c *Client) MayCopy(peersEncrypt bool) (byAddress bool, code wire.ErrorCode) {
-	byAddress = !c.hasToken && !c.backsUp && !auth.IsSuper(c.list)
+func (c *Client) CheckBackupAccess(peersEncrypt bool) (byAddress bool, code wire.ErrorCode) {
+	byAddress = !c.hasToken && !c.backsUp && !auth.IsSuperUser(c.list)
 	if byAddress && c.Require(auth.Manage) != nil {
 		return false, wire.ErrNoAuth
 	}
 	if peersEncrypt && c.from.TLS == nil && !c.from.IsLocal() {
-		c.Refuse(clientlog.CopyNeedsTLS, clientlog.Details{})
+		c.LogRefusal(clientlog.CopyNeedsTLS, clientlog.Details{})
 		return false, wire.ErrNeedsTLS
 	}
 	return byAddress, wire.OK

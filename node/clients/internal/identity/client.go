@@ -34,7 +34,7 @@ type Client struct {
 // Init prepares a new client, whose only identity is its address. The given tree.Reader supplies the server's settings.
 func (c *Client) Init(a *Authorizer, from auth.Connection, remote string, reader tree.Reader) error {
 	*c = Client{authorizer: a, from: from, remote: remote, reader: reader}
-	return c.add([]tree.Identity{{Scheme: "ip", ID: from.Address}})
+	return c.addIdentities([]tree.Identity{{Scheme: "ip", ID: from.Address}})
 }
 
 // Remote returns the client's address with its port.
@@ -43,24 +43,24 @@ func (c *Client) Remote() string { return c.remote }
 // Address returns the client's address without its port.
 func (c *Client) Address() string { return c.from.Address }
 
-// From describes the connection.
-func (c *Client) From() *auth.Connection { return &c.from }
+// Connection describes the connection.
+func (c *Client) Connection() *auth.Connection { return &c.from }
 
-// Reader returns the client's identities, session and limits in the form that the tree's reads take.
-func (c *Client) Reader() *tree.Reader { return &c.reader }
+// TreeReader returns the client's identities, session and limits in the form that the tree's reads take.
+func (c *Client) TreeReader() *tree.Reader { return &c.reader }
 
 // Session returns its session; 0 before it has one.
 func (c *Client) Session() uint64 { return c.reader.Session }
 
-// List returns its identities.
-func (c *Client) List() []tree.Identity { return c.list }
+// Identities returns its identities.
+func (c *Client) Identities() []tree.Identity { return c.list }
 
-// IsCommand reports whether the client claims to be one of zabkeeper's commands for operators.
-func (c *Client) IsCommand() bool { return c.command }
+// IsAdminCLI reports whether the client claims to be one of zabkeeper's commands for operators.
+func (c *Client) IsAdminCLI() bool { return c.command }
 
-// Introduce records whether the connect request claims to come from a command for operators, and in which mode the
+// SetConnectInfo records whether the connect request claims to come from a command for operators, and in which mode the
 // server has accepted it.
-func (c *Client) Introduce(command bool, mode state.Mode) {
+func (c *Client) SetConnectInfo(command bool, mode state.Mode) {
 	c.command = command
 	c.hidden = mode == state.Hidden
 	c.readOnly = mode == state.ReadOnly
@@ -69,24 +69,24 @@ func (c *Client) Introduce(command bool, mode state.Mode) {
 // ReadOnly reports whether its session may only read.
 func (c *Client) ReadOnly() bool { return c.readOnly }
 
-// Refuse counts and logs a refusal of the client.
-func (c *Client) Refuse(r *clientlog.Refusal, d clientlog.Details) {
-	c.authorizer.log.Refuse(r, c.remote, d)
+// LogRefusal counts and logs a refusal of the client.
+func (c *Client) LogRefusal(r *clientlog.Refusal, d clientlog.Details) {
+	c.authorizer.log.LogRefusal(r, c.remote, d)
 }
 
-// May reports whether the client's address and logins let it do what the given auth.Need describes.
-func (c *Client) May(need auth.Need) bool { return c.authorizer.admit(need, &c.from, c.list) == nil }
+// May reports whether the client's address and logins let it do what the given auth.Action describes.
+func (c *Client) May(need auth.Action) bool { return c.authorizer.admit(need, &c.from, c.list) == nil }
 
 // Require is May, but logs and returns the refusal.
-func (c *Client) Require(need auth.Need) *auth.RefusalError {
+func (c *Client) Require(need auth.Action) *auth.RefusalError {
 	return c.authorizer.logRefusal(c.authorizer.admit(need, &c.from, c.list), c.remote)
 }
 
 // LoggedIn reports whether the client has all logins that the server demands.
 func (c *Client) LoggedIn() bool { return c.admitted || c.May(auth.UseTree) }
 
-// Check returns the error with which a request is refused before its body is checked, or wire.OK.
-func (c *Client) Check(op wire.OpCode, body []byte) wire.ErrorCode {
+// CheckRequest returns the error with which a request is refused before its body is checked, or wire.OK.
+func (c *Client) CheckRequest(op wire.OpCode, body []byte) wire.ErrorCode {
 	if c.admitted && !c.hidden && !c.readOnly && !c.backsUp {
 		return wire.OK
 	}
@@ -127,11 +127,11 @@ func refusedReadOnly(op wire.OpCode) bool {
 	return false
 }
 
-// MayNotOperate returns why the client may not manage the cluster, or "" if it may.
-func (c *Client) MayNotOperate() string { return explain(c.Require(auth.Manage), &c.from) }
+// AdminRefusal returns why the client may not manage the cluster, or "" if it may.
+func (c *Client) AdminRefusal() string { return refusalText(c.Require(auth.Manage), &c.from) }
 
-// explain returns the cause of a refusal for the client; "" for nil.
-func explain(refusal *auth.RefusalError, from *auth.Connection) string {
+// refusalText returns the cause of a refusal for the client; "" for nil.
+func refusalText(refusal *auth.RefusalError, from *auth.Connection) string {
 	switch refusal {
 	case nil:
 		return ""
@@ -157,7 +157,7 @@ func (c *Client) Users() (users []wire.ID) {
 	return users
 }
 
-// Actor returns the client as the audit log names it.
-func (c *Client) Actor() audittrail.Actor {
+// AuditActor returns the client as the audit log names it.
+func (c *Client) AuditActor() audittrail.Actor {
 	return audittrail.Actor{Session: c.reader.Session, Users: c.Users(), Address: c.from.Address}
 }

@@ -12,16 +12,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Govern returns an error unless a client with these credentials may use the admin commands for the whole server. The
+// AuthorizeAdmin returns an error unless a client with these credentials may use the admin commands for the whole server. The
 // client must be an operator, or else own the root znode and have the given permissions on all znodes. If access rules
 // are enforced, it must be an operator.
-func (a *Authorizer) Govern(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
+func (a *Authorizer) AuthorizeAdmin(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	ids, err := a.providers.Identify(scheme, credentials, from)
 	if err != nil {
 		a.logFailedLogin(remote, err)
 		return err
 	}
-	if refusal := a.admitToCommands(from, ids); refusal != nil {
+	if refusal := a.checkCommandAccess(from, ids); refusal != nil {
 		return a.logRefusal(refusal, remote)
 	}
 	switch {
@@ -29,30 +29,30 @@ func (a *Authorizer) Govern(scheme string, credentials []byte, from *auth.Connec
 		return nil
 	case a.Rules().Enforced(): // the ACLs no longer say who may see everything
 		return a.logRefusal(errOnlyOperators, remote)
-	case !a.ownsTree(ids, everywhere):
+	case !a.hasPermsOnWholeTree(ids, everywhere):
 		return a.logRefusal(auth.ErrNotOwner, remote)
 	}
 	return nil
 }
 
-func (a *Authorizer) admitToCommands(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
-	// Exempt the super user from the required logins. A request carries only one login, so it cannot also have a SASL
+func (a *Authorizer) checkCommandAccess(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
+	// Exempt the super user from the required logins. A request carries only one login, so it cannot also have a HandleSASL
 	// login.
-	if auth.IsSuper(ids) {
+	if auth.IsSuperUser(ids) {
 		return a.admit(auth.Connect, from, ids)
 	}
 	return a.admit(auth.UseTree, from, ids)
 }
 
-// AdmitCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
+// AuthorizeCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
 // znodes.
-func (a *Authorizer) AdmitCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
+func (a *Authorizer) AuthorizeCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
 	verdict, hasRules := a.Rules().WholeTree()
 	if !hasRules {
 		return nil
 	}
 	ids, err := a.providers.Identify(scheme, credentials, from)
-	switch refusal := a.admitToCommands(from, ids); {
+	switch refusal := a.checkCommandAccess(from, ids); {
 	case err != nil:
 		if scheme != "" {
 			a.logFailedLogin(remote, err)
@@ -67,7 +67,7 @@ func (a *Authorizer) AdmitCommand(name, scheme string, credentials []byte, from 
 	if scheme != "ip" {
 		ids = append([]tree.Identity{{Scheme: "ip", ID: from.Address}}, ids...)
 	}
-	return a.refuseWholeTree(verdict, err, publicNames(ids), clientlog.Request{Client: remote, Operation: name})
+	return a.refuseWholeTree(verdict, err, redactedNames(ids), clientlog.Request{Client: remote, Operation: name})
 }
 
 // refuseWholeTree counts and logs the refusal of a command that concerns all znodes. It returns the given error, or nil
@@ -80,8 +80,8 @@ func (a *Authorizer) refuseWholeTree(verdict access.Refusal, cause error, who st
 	return cause
 }
 
-// ownsTree reports whether these identities own the root znode, and have these permissions on all znodes.
-func (a *Authorizer) ownsTree(ids []tree.Identity, everywhere wire.Perms) bool {
+// hasPermsOnWholeTree reports whether these identities own the root znode, and have these permissions on all znodes.
+func (a *Authorizer) hasPermsOnWholeTree(ids []tree.Identity, everywhere wire.Perms) bool {
 	a.state.RLock()
 	defer a.state.RUnlock()
 	t := a.state.Current().Tree
@@ -99,30 +99,30 @@ var errOnlyOperators = &auth.RefusalError{
 }
 
 func (a *Authorizer) logFailedLogin(remote string, err error) {
-	a.log.Refuse(clientlog.AdminLoginFailed, remote, clientlog.Details{Cause: fmt.Errorf("%.100s", err.Error())})
+	a.log.LogRefusal(clientlog.AdminLoginFailed, remote, clientlog.Details{Cause: fmt.Errorf("%.100s", err.Error())})
 }
 
-// AdmitWord is Authorizer.AdmitCommand for a four-letter word.
-func (c *Client) AdmitWord(word string) error {
+// AuthorizeFourLetterWord is Authorizer.AuthorizeCommand for a four-letter word.
+func (c *Client) AuthorizeFourLetterWord(word string) error {
 	verdict, hasRules := c.authorizer.Rules().WholeTree()
 	refusal := c.authorizer.admit(auth.Manage, &c.from, c.list)
 	if !hasRules || refusal == nil {
 		return nil
 	}
 	first := clientlog.Request{Client: c.remote, Operation: word}
-	return c.authorizer.refuseWholeTree(verdict, errors.New(explain(refusal, &c.from)), c.Names(), first)
+	return c.authorizer.refuseWholeTree(verdict, errors.New(refusalText(refusal, &c.from)), c.IdentityNames(), first)
 }
 
-// Viewer decides which parts of a path a client may see in the reply to a four-letter word. Such a client has no login.
-type Viewer struct {
+// PathRedactor decides which parts of a path a client may see in the reply to a four-letter word. Such a client has no login.
+type PathRedactor struct {
 	authorizer          *Authorizer
 	isOperator, mayRead bool
 	reader              tree.Reader
 }
 
-// Viewer returns the client's Viewer, which can be used without the connection's lock.
-func (c *Client) Viewer() Viewer {
-	return Viewer{
+// PathRedactor returns the client's PathRedactor, which can be used without the connection's lock.
+func (c *Client) PathRedactor() PathRedactor {
+	return PathRedactor{
 		authorizer: c.authorizer,
 		isOperator: c.May(auth.Manage),
 		mayRead:    c.May(auth.UseTree) && c.authorizer.state.Mode() == state.ReadWrite,
@@ -130,10 +130,10 @@ func (c *Client) Viewer() Viewer {
 	}
 }
 
-// Show returns path, cut off with an ellipsis at the first name that the client could not list itself. For an operator,
+// RedactPath returns path, cut off with an ellipsis at the first name that the client could not list itself. For an operator,
 // the ACLs hide no name. But names that the access rules hide from anonymous clients are cut off even for an operator,
 // because the web page sends its four-letter words as an operator. Show locks the state.
-func (v Viewer) Show(path string) string {
+func (v PathRedactor) RedactPath(path string) string {
 	anonymous := v.authorizer.Rules().Guard(nil)
 	v.authorizer.state.RLock()
 	defer v.authorizer.state.RUnlock()
@@ -152,10 +152,10 @@ func (v Viewer) Show(path string) string {
 	return clientlog.PrintablePath(path)
 }
 
-// Sees returns a function that reports whether the client may list every ancestor of a path, by the ACLs and the access
+// PathVisibility returns a function that reports whether the client may list every ancestor of a path, by the ACLs and the access
 // rules. That function locks the state, logs no refusal, and can be used without the connection's lock.
-func (c *Client) Sees() func(path string) bool {
-	v, guard := c.Viewer(), c.newGuard(c.authorizer.Rules())
+func (c *Client) PathVisibility() func(path string) bool {
+	v, guard := c.PathRedactor(), c.newGuard(c.authorizer.Rules())
 	known := map[string]bool{}
 	mayList := func(dir string) bool {
 		may, isKnown := known[dir]

@@ -5,5 +5,5 @@
 //
 //   - Identities are only ever added to a Client. New access rules apply to its next request.
 //   - Each refusal is counted and logged here, so a caller only has to enforce the decision.
-//   - The caller guards a Client with a lock, except for Remote, Address and Refuse. An Authorizer needs none.
+//   - The caller guards a Client with a lock, except for Remote, Address and LogRefusal. An Authorizer needs none.
 package identity

@@ -19,18 +19,18 @@ func login(user string) []byte {
 
 func TestCheckFollowsLoginsAndTheMode(t *testing.T) {
 	who := identitytest.NewServer(t, auth.Options{Enforce: []string{"digest"}}).Client()
-	require.Equal(t, wire.ErrSessionClosedRequireSASLAuth, who.Check(wire.OpGetData, nil))
-	require.Equal(t, wire.OK, who.Check(wire.OpAuth, nil))
+	require.Equal(t, wire.ErrSessionClosedRequireSASLAuth, who.CheckRequest(wire.OpGetData, nil))
+	require.Equal(t, wire.OK, who.CheckRequest(wire.OpAuth, nil))
 	who.Authenticate(login("app"))
-	require.Equal(t, wire.OK, who.Check(wire.OpSetData, nil))
+	require.Equal(t, wire.OK, who.CheckRequest(wire.OpSetData, nil))
 
-	who.Introduce(false, state.ReadOnly)
-	require.Equal(t, wire.OK, who.Check(wire.OpGetData, nil))
-	require.Equal(t, wire.ErrNotReadOnly, who.Check(wire.OpSetData, nil))
+	who.SetConnectInfo(false, state.ReadOnly)
+	require.Equal(t, wire.OK, who.CheckRequest(wire.OpGetData, nil))
+	require.Equal(t, wire.ErrNotReadOnly, who.CheckRequest(wire.OpSetData, nil))
 
-	who.Introduce(true, state.Hidden)
-	require.Equal(t, wire.OK, who.Check(wire.OpPing, nil))
-	require.Equal(t, wire.ErrNoAuth, who.Check(wire.OpGetData, nil), "saying that it is a command makes no client an operator")
+	who.SetConnectInfo(true, state.Hidden)
+	require.Equal(t, wire.OK, who.CheckRequest(wire.OpPing, nil))
+	require.Equal(t, wire.ErrNoAuth, who.CheckRequest(wire.OpGetData, nil), "saying that it is a command makes no client an operator")
 }
 
 func TestAFailedLoginAddsNothingAndIsCounted(t *testing.T) {
@@ -41,7 +41,7 @@ func TestAFailedLoginAddsNothingAndIsCounted(t *testing.T) {
 		code, _ = who.Authenticate(login(fmt.Sprint("user", i)))
 	}
 	require.Equal(t, wire.ErrAuthFailed, code)
-	require.LessOrEqual(t, len(who.List()), tree.IdentitiesMax)
+	require.LessOrEqual(t, len(who.Identities()), tree.IdentitiesMax)
 	require.Equal(t, wire.ID{Scheme: "digest", ID: "user0"}, who.Users()[1])
 	require.EqualValues(t, 1, s.Log.Counters().AuthFailed.Load())
 }

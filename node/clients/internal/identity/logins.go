@@ -16,8 +16,8 @@ import (
 var errManyIdentities = fmt.Errorf("%w: a connection may have at most %d identities, and at most %d bytes of them",
 	auth.ErrRefused, tree.IdentitiesMax, tree.IdentitiesBytesMax)
 
-// add adds the identities that the connection does not have yet, either all or none.
-func (c *Client) add(ids []tree.Identity) error {
+// addIdentities adds the identities that the connection does not have yet, either all or none.
+func (c *Client) addIdentities(ids []tree.Identity) error {
 	all := slices.Clip(c.list)
 	for _, id := range ids {
 		if !slices.Contains(all, id) {
@@ -30,8 +30,8 @@ func (c *Client) add(ids []tree.Identity) error {
 	}
 	c.list = all
 	c.reader.Identities = encoded
-	c.forgetGuard()
-	c.admitted = c.authorizer.providers.Admits(all)
+	c.resetGuard()
+	c.admitted = c.authorizer.providers.SatisfiesRequiredAuth(all)
 	c.backsUp = auth.IsBackupUser(c.authorizer.providers.Policy(), all)
 	return nil
 }
@@ -46,13 +46,13 @@ func (c *Client) Authenticate(body []byte) (code wire.ErrorCode, answered bool) 
 	}
 	ids, err := c.identify(string(p.Scheme), p.Auth)
 	if string(p.Scheme) == "ensemble" {
-		c.authorizer.countEnsemble(p.Auth, err)
+		c.authorizer.countEnsembleAuth(p.Auth, err)
 	}
 	if err == nil {
-		err = c.add(ids)
+		err = c.addIdentities(ids)
 	}
 	if err != nil {
-		c.loginFailed(string(p.Scheme), err)
+		c.logFailedLogin(string(p.Scheme), err)
 		return wire.ErrAuthFailed, !errors.Is(err, auth.ErrElsewhere)
 	}
 	return wire.OK, true
@@ -70,77 +70,77 @@ func (c *Client) identify(scheme string, credentials []byte) ([]tree.Identity, e
 	return c.authorizer.providers.Identify(scheme, credentials, &c.from)
 }
 
-// SASL handles a sasl request. Like ZooKeeper, it does not answer a request without a token.
-func (c *Client) SASL(body []byte) (token []byte, code wire.ErrorCode, answered bool) {
+// HandleSASL handles a sasl request. Like ZooKeeper, it does not answer a request without a token.
+func (c *Client) HandleSASL(body []byte) (token []byte, code wire.ErrorCode, answered bool) {
 	var p wire.SASLToken
 	r := wire.NewReader(body)
 	p.Decode(&r)
 	if !r.OK() || p.Token == nil {
 		return nil, wire.ErrMarshalling, false
 	}
-	token, ids, err := c.authorizer.providers.RespondFrom(&c.sasl, p.Token, &c.from)
+	token, ids, err := c.authorizer.providers.RespondSASLFrom(&c.sasl, p.Token, &c.from)
 	if err == nil {
-		err = c.add(ids)
+		err = c.addIdentities(ids)
 	}
 	switch {
 	case err == nil:
 		if len(ids) > 0 {
-			c.ReportPassword()
+			c.LogOutdatedPassword()
 		}
 		return token, wire.OK, true
-	case c.authorizer.providers.Requires("sasl"):
+	case c.authorizer.providers.RequiresScheme("sasl"):
 		code = wire.ErrSessionClosedRequireSASLAuth
 	default:
 		code = wire.ErrAuthFailed
 	}
-	c.loginFailed("sasl", err)
+	c.logFailedLogin("sasl", err)
 	return token, code, true
 }
 
-// countEnsemble counts an auth request with the scheme "ensemble", by whether the client has named this cluster.
-func (a *Authorizer) countEnsemble(name []byte, err error) {
+// countEnsembleAuth counts an auth request with the scheme "ensemble", by whether the client has named this cluster.
+func (a *Authorizer) countEnsembleAuth(name []byte, err error) {
 	switch n := &a.log.Counters().Ensemble; {
 	case errors.Is(err, auth.ErrElsewhere):
 		n.Wrong.Add(1)
 	case err != nil: // the scheme is off
-	case len(name) == 0 || a.providers.AnyEnsemble():
+	case len(name) == 0 || a.providers.AcceptsAnyEnsembleName():
 		n.Any.Add(1)
 	default:
 		n.Right.Add(1)
 	}
 }
 
-func (c *Client) loginFailed(scheme string, err error) {
-	c.Refuse(clientlog.LoginFailed, clientlog.Details{Cause: fmt.Errorf("%.20s: %w", scheme, err)})
+func (c *Client) logFailedLogin(scheme string, err error) {
+	c.LogRefusal(clientlog.LoginFailed, clientlog.Details{Cause: fmt.Errorf("%.20s: %w", scheme, err)})
 }
 
-// Certificate checks the client certificate in From().TLS, and returns its identities. The check may take long, so the
-// caller need not hold the lock. Pass the results to Certify.
-func (c *Client) Certificate() ([]tree.Identity, error) {
-	return c.authorizer.providers.Secured(&c.from)
+// CertificateIdentities checks the client certificate in Connection().TLS, and returns its identities. The check may take long, so the
+// caller need not hold the lock. Pass the results to AddCertificateIdentities.
+func (c *Client) CertificateIdentities() ([]tree.Identity, error) {
+	return c.authorizer.providers.CertificateIdentities(&c.from)
 }
 
-// Certify adds the identities from a certificate, and reports whether the client may stay.
-func (c *Client) Certify(ids []tree.Identity, err error) bool {
+// AddCertificateIdentities adds the identities from a certificate, and reports whether the client may stay.
+func (c *Client) AddCertificateIdentities(ids []tree.Identity, err error) bool {
 	if err == nil {
-		err = c.add(ids)
+		err = c.addIdentities(ids)
 	}
 	if err != nil {
-		c.loginFailed("x509", err)
+		c.logFailedLogin("x509", err)
 	}
 	return err == nil
 }
 
-// Operate logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the
+// LogInAsAdmin logs in a client without a session, unless scheme is empty, and returns an error unless it may manage the
 // cluster. It logs a refusal, unless the argument 'probing' is true.
-func (c *Client) Operate(scheme string, credentials []byte, probing bool) error {
+func (c *Client) LogInAsAdmin(scheme string, credentials []byte, probing bool) error {
 	if scheme != "" {
 		ids, err := c.authorizer.providers.Identify(scheme, credentials, &c.from)
 		if err == nil {
-			err = c.add(ids)
+			err = c.addIdentities(ids)
 		}
 		if err != nil {
-			c.loginFailed(scheme, err)
+			c.logFailedLogin(scheme, err)
 			return fmt.Errorf("the login with the scheme %.20q failed", scheme)
 		}
 	}
@@ -154,13 +154,13 @@ func (c *Client) Operate(scheme string, credentials []byte, probing bool) error 
 	return refusal
 }
 
-// Revoked reports whether a change of the policy has taken the client's login away; see auth.Revoked.
-func (c *Client) Revoked(before, now *policy.Policy) bool {
-	return auth.Revoked(before, now, &c.sasl, c.list)
+// IsLoginRevoked reports whether a change of the policy has taken the client's login away; see auth.IsLoginRevoked.
+func (c *Client) IsLoginRevoked(before, now *policy.Policy) bool {
+	return auth.IsLoginRevoked(before, now, &c.sasl, c.list)
 }
 
-// ReportPassword logs a client that has logged in with another password than its user's current one.
-func (c *Client) ReportPassword() {
+// LogOutdatedPassword logs a client that has logged in with another password than its user's current one.
+func (c *Client) LogOutdatedPassword() {
 	outdated, accepted := c.authorizer.providers.Policy().Passwords.Outdated(c.sasl.Conversation())
 	if !outdated {
 		return
@@ -169,5 +169,5 @@ func (c *Client) ReportPassword() {
 	if !accepted {
 		message = "a client is connected with a password that is no longer valid, so it cannot log in again"
 	}
-	c.authorizer.log.Notify(clientlog.Notice{Message: message, Who: c.Names()}, clientlog.Request{Client: c.remote})
+	c.authorizer.log.LogNotice(clientlog.Notice{Message: message, Who: c.IdentityNames()}, clientlog.Request{Client: c.remote})
 }

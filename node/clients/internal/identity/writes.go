@@ -12,9 +12,9 @@ import (
 // Super are the identities of transactions that the server makes for operators.
 var Super = tree.NewIdentities([]tree.Identity{tree.Super})
 
-// Forbidden describes a write that an access rule objects to. It is kept until the write is answered. The rule is
+// ForbiddenWrite describes a write that an access rule objects to. It is kept until the write is answered. The rule is
 // either enforced, or in dry-run mode (trial = true).
-type Forbidden struct {
+type ForbiddenWrite struct {
 	refusal   access.Refusal
 	op        wire.OpCode
 	step      int32 // the index of the refused operation in a multi
@@ -23,32 +23,32 @@ type Forbidden struct {
 }
 
 // Enforced reports whether the write must not be proposed. It is false for nil.
-func (f *Forbidden) Enforced() bool { return f != nil && !f.refusal.Trial }
+func (f *ForbiddenWrite) Enforced() bool { return f != nil && !f.refusal.Trial }
 
-// Step returns the index of the refused operation in a multi.
-func (f *Forbidden) Step() int32 { return f.step }
+// OperationIndex returns the index of the refused operation in a multi.
+func (f *ForbiddenWrite) OperationIndex() int32 { return f.step }
 
-// MayExist reports whether the result depends on whether the znode exists.
-func (f *Forbidden) MayExist() bool { return f.mayExist }
+// DependsOnExistence reports whether the result depends on whether the znode exists.
+func (f *ForbiddenWrite) DependsOnExistence() bool { return f.mayExist }
 
 // CheckWrite applies the access rules to a well-formed write. It returns nil if the write simply proceeds: either no
 // rule objects, or only a dry-run rule does and its objection does not depend on the tree. It logs a refusal at once,
-// unless the outcome depends on whether the znode exists; Resolve then logs it. For the function 'exists', see
+// unless the outcome depends on whether the znode exists; FinishForbiddenWrite then logs it. For the function 'exists', see
 // tree.CheckAccess.
-func (c *Client) CheckWrite(code wire.OpCode, body []byte, exists func(path []byte) bool) *Forbidden {
+func (c *Client) CheckWrite(code wire.OpCode, body []byte, exists func(path []byte) bool) *ForbiddenWrite {
 	guard := c.Guard()
 	if guard == nil {
 		return nil
 	}
 	op, _ := tree.OpFor(code)
-	if ManagesMembers(op, body) && c.May(auth.Manage) {
+	if ChangesMembership(op, body) && c.May(auth.Manage) {
 		return nil
 	}
 	step := tree.CheckAccess(guard, code, body, exists)
 	if step == nil {
 		return nil
 	}
-	f := &Forbidden{refusal: guard.Take(), op: code, step: step.Index, mayExist: step.MayExist, auditName: op.AuditName()}
+	f := &ForbiddenWrite{refusal: guard.Take(), op: code, step: step.Index, mayExist: step.MayExist, auditName: op.AuditName()}
 	if f.mayExist {
 		return f
 	}
@@ -59,10 +59,10 @@ func (c *Client) CheckWrite(code wire.OpCode, body []byte, exists func(path []by
 	return f
 }
 
-// Resolve finishes the logging of a forbidden write, once all earlier requests are answered. The argument 'found' tells
+// FinishForbiddenWrite finishes the logging of a forbidden write, once all earlier requests are answered. The argument 'found' tells
 // whether its znode existed. It returns true if the write does not count as refused, and the client just gets
 // ErrNodeExists.
-func (c *Client) Resolve(f *Forbidden, found bool) (exists bool) {
+func (c *Client) FinishForbiddenWrite(f *ForbiddenWrite, found bool) (exists bool) {
 	if f.mayExist && found {
 		return true
 	}
@@ -89,9 +89,9 @@ func (c *Client) ReportLateRefusal(txn *tree.Transaction, res *tree.Result) (aud
 	return !refusal.Trial
 }
 
-// Sign gives a transaction the client's session and identities. If an operator copies a cluster or invites a server,
+// SetSessionAndIdentities gives a transaction the client's session and identities. If an operator copies a cluster or invites a server,
 // the transaction gets the identity of the super user instead of the operator's own.
-func (c *Client) Sign(txn *tree.Transaction) {
+func (c *Client) SetSessionAndIdentities(txn *tree.Transaction) {
 	txn.Session = c.reader.Session
 	txn.Identities = c.reader.Identities
 	if txn.Op == tree.OpMirror || (isInvitation(txn.Op, txn.Body) && c.May(auth.Manage)) {
@@ -102,8 +102,8 @@ func (c *Client) Sign(txn *tree.Transaction) {
 	}
 }
 
-// ManagesMembers reports whether a write changes the members or invites a server.
-func ManagesMembers(op tree.Op, body []byte) bool {
+// ChangesMembership reports whether a write changes the members or invites a server.
+func ChangesMembership(op tree.Op, body []byte) bool {
 	return op == tree.OpReconfig || isInvitation(op, body)
 }
 

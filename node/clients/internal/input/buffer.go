@@ -41,17 +41,17 @@ func (in *Buffer) Bytes() []byte { return in.b[in.start:in.end] }
 // Err returns the error that has ended the input, or nil.
 func (in *Buffer) Err() error { return in.err }
 
-// At returns when the latest bytes arrived.
-func (in *Buffer) At() time.Duration { return in.at }
+// LastArrival returns when the latest bytes arrived.
+func (in *Buffer) LastArrival() time.Duration { return in.at }
 
 // NoteArrival records that bytes have arrived at this time.
 func (in *Buffer) NoteArrival(now time.Duration) { in.at = now }
 
-// Need returns the length of the first frame, as far as it is known.
-func (in *Buffer) Need() int { return in.need }
+// FrameLength returns the length of the first frame, as far as it is known.
+func (in *Buffer) FrameLength() int { return in.need }
 
-// Expect sets the length that Need returns.
-func (in *Buffer) Expect(bytes int) { in.need = bytes }
+// SetFrameLength sets the length that FrameLength returns.
+func (in *Buffer) SetFrameLength(bytes int) { in.need = bytes }
 
 // Size returns the memory that the buffer holds.
 func (in *Buffer) Size() int { return len(in.b) }
@@ -59,17 +59,17 @@ func (in *Buffer) Size() int { return len(in.b) }
 // Skip consumes n bytes.
 func (in *Buffer) Skip(n int) { in.start += n }
 
-// IsLong reports whether the first frame needs a buffer of its own, or has one.
-func (in *Buffer) IsLong() bool {
+// HasLongFrame reports whether the first frame needs a buffer of its own, or has one.
+func (in *Buffer) HasLongFrame() bool {
 	if in.need <= ShortBytes {
 		return false
 	}
 	return in.need > PooledBytes || len(in.b) != PooledBytes
 }
 
-// Space returns the free part of the buffer, for the next bytes. If there is no buffer, it allocates one of ShortBytes
+// FreeSpace returns the free part of the buffer, for the next bytes. If there is no buffer, it allocates one of ShortBytes
 // if the argument is true, and otherwise takes one from the pool.
-func (in *Buffer) Space(short bool) []byte {
+func (in *Buffer) FreeSpace(short bool) []byte {
 	if in.start > 0 {
 		in.end = copy(in.b, in.b[in.start:in.end])
 		in.start = 0
@@ -93,7 +93,7 @@ func (in *Buffer) Space(short bool) []byte {
 	return in.b[in.end:]
 }
 
-// Received adds n bytes that were read into Space. An empty buffer returns to the pool.
+// Received adds n bytes that were read into FreeSpace. An empty buffer returns to the pool.
 func (in *Buffer) Received(n int, err error) {
 	in.end += n
 	in.err = err
@@ -122,9 +122,9 @@ func (in *Buffer) Drop() {
 	in.end = 0
 }
 
-// Frame returns the payload of the next frame and leaves it in the buffer. If the frame is incomplete, it
-// returns nil and sets Need. ok is false if the length is invalid.
-func (in *Buffer) Frame(limit int) (payload []byte, ok bool) {
+// PeekFrame returns the payload of the next frame and leaves it in the buffer. If the frame is incomplete, it
+// returns nil and sets FrameLength. ok is false if the length is invalid.
+func (in *Buffer) PeekFrame(limit int) (payload []byte, ok bool) {
 	b := in.Bytes()
 	if len(b) < wire.FrameHeaderBytes {
 		in.need = wire.FrameHeaderBytes

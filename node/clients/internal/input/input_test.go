@@ -14,18 +14,18 @@ func TestBufferGrowsWithTheBytesThatArrive(t *testing.T) {
 	frame := wire.EndFrame(append(wire.BeginFrame(nil), make([]byte, length)...), 0)
 	var in Buffer
 	for received := 0; received < len(frame); {
-		n := copy(in.Space(true), frame[received:min(len(frame), received+1000)])
+		n := copy(in.FreeSpace(true), frame[received:min(len(frame), received+1000)])
 		in.Received(n, nil)
 		received += n
-		payload, ok := in.Frame(length)
-		require.True(t, ok && in.IsLong())
+		payload, ok := in.PeekFrame(length)
+		require.True(t, ok && in.HasLongFrame())
 		require.Equal(t, received == len(frame), payload != nil)
 		require.LessOrEqual(t, in.Size(), max(PooledBytes, growthMax*received))
 	}
-	_, ok := in.Frame(length - 1)
+	_, ok := in.PeekFrame(length - 1)
 	require.False(t, ok)
-	in.Skip(in.Need())
-	in.Space(false)
+	in.Skip(in.FrameLength())
+	in.FreeSpace(false)
 	in.Received(0, nil)
 	require.Zero(t, in.Size(), "an idle connection holds no memory")
 }
@@ -33,12 +33,12 @@ func TestBufferGrowsWithTheBytesThatArrive(t *testing.T) {
 func TestASilentFrameBlocksOnlyWhileOthersWait(t *testing.T) {
 	b := NewBudgets(1000).Admitted
 	var silent, next LongFrame
-	silent.Begin(b, 900, func() {})
-	silent.AwaitClient(time.Second)
-	require.Zero(t, silent.Blocks(time.Second))
-	next.Begin(b, 900, func() {})
-	require.Zero(t, silent.Blocks(time.Second-1))
-	require.Equal(t, 900, silent.Blocks(time.Second))
-	silent.End()
-	require.True(t, next.Granted())
+	silent.ClaimMemory(b, 900, func() {})
+	silent.MarkWaitingForClient(time.Second)
+	require.Zero(t, silent.StalledBytes(time.Second))
+	next.ClaimMemory(b, 900, func() {})
+	require.Zero(t, silent.StalledBytes(time.Second-1))
+	require.Equal(t, 900, silent.StalledBytes(time.Second))
+	silent.Release()
+	require.True(t, next.MemoryGranted())
 }

@@ -34,34 +34,34 @@ type LongFrame struct {
 	silentSince time.Duration // when it began to wait for its client to send or to read; 0 if it is not waiting
 }
 
-// Begin claims the memory. The callback is called when the claim is granted, as in Budget.Claim.
-func (f *LongFrame) Begin(b *budget.Budget, bytes int, wake func()) {
+// ClaimMemory claims the memory. The callback is called when the claim is granted, as in Budget.Claim.
+func (f *LongFrame) ClaimMemory(b *budget.Budget, bytes int, wake func()) {
 	*f = LongFrame{claim: b.Claim(bytes, wake), budget: b, bytes: bytes}
 }
 
-// Begun reports whether there is a claim.
-func (f *LongFrame) Begun() bool { return f.claim != nil }
+// HasClaim reports whether there is a claim.
+func (f *LongFrame) HasClaim() bool { return f.claim != nil }
 
-// Granted reports whether the rest of the frame may be received.
-func (f *LongFrame) Granted() bool { return f.claim.Granted() }
+// MemoryGranted reports whether the rest of the frame may be received.
+func (f *LongFrame) MemoryGranted() bool { return f.claim.Granted() }
 
-// AwaitClient notes that the frame holds its memory while it waits for the client to send or to read.
-func (f *LongFrame) AwaitClient(now time.Duration) { f.silentSince = max(now, 1) }
+// MarkWaitingForClient notes that the frame holds its memory while it waits for the client to send or to read.
+func (f *LongFrame) MarkWaitingForClient(now time.Duration) { f.silentSince = max(now, 1) }
 
-// Continue notes that the frame no longer waits for the client.
-func (f *LongFrame) Continue() { f.silentSince = 0 }
+// ClearWaitingForClient notes that the frame no longer waits for the client.
+func (f *LongFrame) ClearWaitingForClient() { f.silentSince = 0 }
 
-// Blocks returns the frame's length if other clients wait for its memory, and its own client has been silent since the
+// StalledBytes returns the frame's length if other clients wait for its memory, and its own client has been silent since the
 // given time or earlier. Otherwise it returns 0.
-func (f *LongFrame) Blocks(silentBefore time.Duration) int {
+func (f *LongFrame) StalledBytes(silentBefore time.Duration) int {
 	if f.silentSince > 0 && f.silentSince <= silentBefore && f.budget.Contended() {
 		return f.bytes
 	}
 	return 0
 }
 
-// End releases the claim.
-func (f *LongFrame) End() {
+// Release releases the claim.
+func (f *LongFrame) Release() {
 	f.claim.Release()
 	*f = LongFrame{}
 }

@@ -9,7 +9,8 @@
 // The grant alone is the proof. The server need not have applied the records up to the read index, which may wait for a
 // slow disk for a long time.
 //
-// Contract. Only the event loop uses Reports, and the methods of a Lease that concern reports. All else may be read by any goroutine.
+// Contract. Only the event loop uses SessionReports, and the methods of a Lease that concern reports. All else may be read by any
+// goroutine.
 package lease
 
 import (
@@ -38,8 +39,8 @@ func (l *Lease) Begin(now time.Duration, timeoutMs int32) {
 	l.from.Store(max(1, int64(now)))
 }
 
-// Reported notes that the session is in the report of this time.
-func (l *Lease) Reported(now time.Duration) {
+// NoteReportedToLeader notes that the session is in the report of this time.
+func (l *Lease) NoteReportedToLeader(now time.Duration) {
 	l.latest = now
 	if l.first == 0 {
 		l.first = now
@@ -73,5 +74,5 @@ func (l *Lease) NearlyExpired(now time.Duration) bool {
 // Expired reports whether nothing is left of the lease.
 func (l *Lease) Expired(now time.Duration) bool { return int64(l.Age(now)) >= l.timeout.Load() }
 
-// Start returns the earliest time from which any leader can be counting the session's timeout; 0 without a global session.
-func (l *Lease) Start() time.Duration { return time.Duration(l.from.Load()) }
+// StartTime returns the earliest time from which any leader can be counting the session's timeout; 0 without a global session.
+func (l *Lease) StartTime() time.Duration { return time.Duration(l.from.Load()) }

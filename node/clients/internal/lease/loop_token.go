@@ -9,8 +9,8 @@ import (
 // loop stalls, the other servers may expire a session whose client still gets replies. So a connection accepts requests
 // only if the loop has checked the leases recently (rule answer-only-with-a-loop-token).
 
-// LoopToken is the event loop's permission for connections to accept requests. It expires unless the loop renews it.
-type LoopToken struct {
+// LoopLivenessToken is the event loop's permission for connections to accept requests. It expires unless the loop renews it.
+type LoopLivenessToken struct {
 	// until is when the token expires. It is 0 before the first renewal, and as long as it is 0, the token does not
 	// expire. That suits a loop that ends no leases: it issues no token, and its connections need none.
 	until atomic.Int64
@@ -30,25 +30,25 @@ const (
 )
 
 // Expired reports whether the event loop is late.
-func (t *LoopToken) Expired(now time.Duration) bool {
+func (t *LoopLivenessToken) Expired(now time.Duration) bool {
 	until := t.until.Load()
 	return until != 0 && int64(now) > until
 }
 
-// Grace returns how long connections wait for a stalled loop before they check their leases themselves. They wait
+// GracePeriod returns how long connections wait for a stalled loop before they check their leases themselves. They wait
 // because after a pause of the whole process, the loop continues only a moment later than they do.
-func (t *LoopToken) Grace() time.Duration { return 2 * time.Duration(t.period.Load()) }
+func (t *LoopLivenessToken) GracePeriod() time.Duration { return 2 * time.Duration(t.period.Load()) }
 
 // Renew issues a token, and promises the next one within a period.
-func (t *LoopToken) Renew(now, period time.Duration) {
+func (t *LoopLivenessToken) Renew(now, period time.Duration) {
 	period = max(period, loopTokenPeriodMin)
 	t.period.Store(int64(period))
 	t.until.Store(int64(now + loopTokenPeriods*period))
 }
 
-// OutlastsRecovery reports whether the lease will last for overduePeriods more. After a stall, the event loop needs
+// OutlastsLoopStall reports whether the lease will last for overduePeriods more. After a stall, the event loop needs
 // that long to find out whether it still has a leader.
-func (l *Lease) OutlastsRecovery(now, period time.Duration) bool {
+func (l *Lease) OutlastsLoopStall(now, period time.Duration) bool {
 	return !l.Expired(now + overduePeriods*max(period, loopTokenPeriodMin))
 }
 
@@ -58,8 +58,8 @@ type TokenWait struct {
 }
 
 // Check reports whether the token is valid. If it is not, leaseEnds reports whether the connection must close itself,
-// because the loop has not continued within Grace and the lease has nearly expired.
-func (w *TokenWait) Check(t *LoopToken, l *Lease, now time.Duration) (valid, leaseEnds bool) {
+// because the loop has not continued within GracePeriod and the lease has nearly expired.
+func (w *TokenWait) Check(t *LoopLivenessToken, l *Lease, now time.Duration) (valid, leaseEnds bool) {
 	if !t.Expired(now) {
 		w.since = 0
 		return true, false
@@ -67,5 +67,5 @@ func (w *TokenWait) Check(t *LoopToken, l *Lease, now time.Duration) (valid, lea
 	if w.since == 0 {
 		w.since = now
 	}
-	return false, now-w.since >= t.Grace() && l.NearlyExpired(now)
+	return false, now-w.since >= t.GracePeriod() && l.NearlyExpired(now)
 }

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Reports tracks this server's reports of active sessions. Each report is followed by a round of read indexes, and is
-// known here by the number of that round. Only the event loop uses a Reports.
-type Reports struct {
+// SessionReports tracks this server's reports of active sessions. Each report is followed by a round of read indexes, and is
+// known here by the number of that round. Only the event loop uses a SessionReports.
+type SessionReports struct {
 	// unconfirmed are the reports whose rounds the leader has not granted yet, oldest first.
 	unconfirmed []report
 	// confirmed is the time of the newest report whose round was granted, and confirmedAt the time of that grant.
@@ -29,13 +29,13 @@ type report struct {
 const reportsMax = 256
 
 // Add notes a report, and the round that follows it.
-func (r *Reports) Add(round uint64, at time.Duration) {
+func (r *SessionReports) Add(round uint64, at time.Duration) {
 	r.pending = append(r.pending[:min(len(r.pending), reportsMax-1)], report{round, at})
 	r.unconfirmed = append(r.unconfirmed[:min(len(r.unconfirmed), reportsMax-1)], report{round, at})
 }
 
 // Confirm notes that a leader has granted the rounds up to this one.
-func (r *Reports) Confirm(round uint64, now time.Duration) {
+func (r *SessionReports) Confirm(round uint64, now time.Duration) {
 	at, found := takeReports(&r.unconfirmed, round)
 	if found {
 		r.confirmed = at
@@ -43,8 +43,8 @@ func (r *Reports) Confirm(round uint64, now time.Duration) {
 	}
 }
 
-// Reach notes that this server has applied the read indexes of the rounds up to this one.
-func (r *Reports) Reach(round uint64) {
+// NoteApplied notes that this server has applied the read indexes of the rounds up to this one.
+func (r *SessionReports) NoteApplied(round uint64) {
 	at, found := takeReports(&r.pending, round)
 	if found {
 		r.reached = at
@@ -52,7 +52,7 @@ func (r *Reports) Reach(round uint64) {
 }
 
 // Overdue reports whether this server has waited this long to apply the read index of a report.
-func (r *Reports) Overdue(now, limit time.Duration) bool {
+func (r *SessionReports) Overdue(now, limit time.Duration) bool {
 	return len(r.pending) > 0 && now-r.pending[0].at >= limit
 }
 
@@ -67,16 +67,16 @@ func takeReports(list *[]report, round uint64) (newest time.Duration, found bool
 	return newest, n > 0
 }
 
-// Forget discards the reports that are not confirmed. They may have been lost with the link to the leader, so the grant
+// DiscardUnconfirmed discards the reports that are not confirmed. They may have been lost with the link to the leader, so the grant
 // of a later round must not confirm them.
-func (r *Reports) Forget() {
+func (r *SessionReports) DiscardUnconfirmed() {
 	r.unconfirmed = nil
 	r.pending = nil
 }
 
-// Renew extends a lease by the confirmed reports. hasSession tells whether the transaction that creates or attaches the
+// RenewLease extends a lease by the confirmed reports. hasSession tells whether the transaction that creates or attaches the
 // session has been applied. Renew returns false if the reports were confirmed only after the lease had expired.
-func (r *Reports) Renew(l *Lease, hasSession bool) (inTime bool) {
+func (r *SessionReports) RenewLease(l *Lease, hasSession bool) (inTime bool) {
 	from := l.from.Load()
 	if from == 0 {
 		return true

@@ -92,7 +92,7 @@ func (l *Table[C]) newID(mode state.Mode) uint64 {
 func (l *Table[C]) add(s *session[C], mode state.Mode, now time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	current := l.state.Serving().State()
+	current := l.state.ServingState().State()
 	if current == serving.Holding {
 		current = serving.ReadWrite // the sessions of ReadWrite continue while the server waits for a new leader
 	}

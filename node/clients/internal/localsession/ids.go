@@ -15,9 +15,9 @@ const (
 	idCounterBits        = 28
 )
 
-// IDs returns the part of local session ids that is unique to this run of this server. The argument 'boot' is the
+// IDBase returns the part of local session ids that is unique to this run of this server. The argument 'boot' is the
 // number of starts that the data directory has counted. The incarnation distinguishes the directory from earlier ones.
-func IDs(server zxid.ServerID, incarnation [16]byte, boot uint64) uint64 {
+func IDBase(server zxid.ServerID, incarnation [16]byte, boot uint64) uint64 {
 	low := func(v uint64, bits int) uint64 { return v & (1<<bits - 1) }
 	run := low(uint64(server), idServerBits)
 	run = run<<idDirBits | low(uint64(incarnation[0]), idDirBits)

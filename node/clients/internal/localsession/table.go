@@ -24,7 +24,7 @@ type Conn interface{ comparable }
 
 // Table holds the sessions, each with its connection.
 type Table[C Conn] struct {
-	ids   uint64 // the part of ids that is unique to this run; see IDs
+	ids   uint64 // the part of ids that is unique to this run; see IDBase
 	state *state.Shared
 	host  worker.Host
 	close func(C) // closes a connection after its output
@@ -78,14 +78,14 @@ func (s *session[C]) wakeWaiting() {
 func (l *Table[C]) RemoveAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, id := range l.sorted() {
+	for _, id := range l.sortedIDs() {
 		l.byID[id].wakeWaiting()
 	}
 	clear(l.byID)
 }
 
-// sorted returns the ids in order. mu is held.
-func (l *Table[C]) sorted() []uint64 {
+// sortedIDs returns the ids in order. mu is held.
+func (l *Table[C]) sortedIDs() []uint64 {
 	ids := make([]uint64, 0, len(l.byID))
 	for id := range l.byID {
 		ids = append(ids, id)
@@ -94,8 +94,8 @@ func (l *Table[C]) sorted() []uint64 {
 	return ids
 }
 
-// Beginning returns the last zxid that the server had applied when it created a session.
-func (l *Table[C]) Beginning(id uint64) (z zxid.Zxid, exists bool) {
+// CreationZxid returns the last zxid that the server had applied when it created a session.
+func (l *Table[C]) CreationZxid(id uint64) (z zxid.Zxid, exists bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.byID[id]
@@ -119,16 +119,16 @@ func (l *Table[C]) AddWritesInFlight(id uint64, n int) {
 	}
 }
 
-// Finished notes that a transaction was applied, or never will be.
-func (l *Table[C]) Finished(txn *tree.Transaction) {
+// OnWriteFinished notes that a transaction was applied, or never will be.
+func (l *Table[C]) OnWriteFinished(txn *tree.Transaction) {
 	if txn.Settings&tree.SettingLocalSession != 0 && txn.Op != tree.OpReconfig && txn.Op != tree.OpSetFormat {
 		l.AddWritesInFlight(txn.Session, -1)
 	}
 }
 
-// Upgrade marks a session that is becoming global. From then until it is removed from the table, the session does not
+// MarkUpgrading marks a session that is becoming global. From then until it is removed from the table, the session does not
 // expire, and no other connection can take it over.
-func (l *Table[C]) Upgrade(id uint64) {
+func (l *Table[C]) MarkUpgrading(id uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := l.byID[id]; s != nil {
@@ -204,7 +204,7 @@ func (l *Table[C]) List() []tree.Session {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var out []tree.Session
-	for _, id := range l.sorted() {
+	for _, id := range l.sortedIDs() {
 		out = append(out, tree.Session{ID: id, TimeoutMs: int32(l.byID[id].timeout / time.Millisecond)})
 	}
 	return out

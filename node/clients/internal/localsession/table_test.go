@@ -20,9 +20,9 @@ func (host) Random(b []byte)    { clear(b) }
 
 func TestSessionMovesOnlyAfterItsWrites(t *testing.T) {
 	shared := state.New(replica.NewState())
-	shared.Serving().Become(serving.ReadWrite)
+	shared.ServingState().TransitionTo(serving.ReadWrite)
 	var closed []*int
-	table := New(IDs(1, [16]byte{}, 1), shared, host{}, func(c *int) { closed = append(closed, c) })
+	table := New(IDBase(1, [16]byte{}, 1), shared, host{}, func(c *int) { closed = append(closed, c) })
 	first, second := new(1), new(2)
 	wakes := 0
 	attach := func(c *int, s tree.Session) (Outcome, tree.Session) {

@@ -16,10 +16,10 @@ type Memory struct {
 }
 
 // NewMemory returns a Memory with a limit of this many bytes, where 0 means no limit. Replies may take five eighths of
-// it. The function 'turns' returns how many long replies may be encoded at a time; see budget.Limits.Claims. The
+// it. The function 'permits' returns how many long replies may be encoded at a time; see budget.Limits.Claims. The
 // function 'overflow' is called when the output grows beyond the limit, and any lock may be held during that call.
-func NewMemory(limit int64, turns func() int, overflow func()) *Memory {
-	limits := budget.Limits{MainBytes: limit / 2, ReserveBytes: limit / 8, Claims: turns}
+func NewMemory(limit int64, permits func() int, overflow func()) *Memory {
+	limits := budget.Limits{MainBytes: limit / 2, ReserveBytes: limit / 8, Claims: permits}
 	return &Memory{limit: limit, budget: budget.New(limits), overflow: overflow}
 }
 
@@ -32,10 +32,10 @@ func (m *Memory) Bytes() int64 { return m.total.Load() }
 // Overflows reports whether the unread output exceeds the limit.
 func (m *Memory) Overflows() bool { return m.limit > 0 && m.Bytes() > m.limit }
 
-// shareMax limits how much of one connection's output is charged to the budget: at most shareMax bytes, plus the
+// maxChargePerConn limits how much of one connection's output is charged to the budget: at most maxChargePerConn bytes, plus the
 // longest reply that the budget has granted to that connection. A connection can hold more than that, because reads
 // between two writes cannot wait. If the excess were charged too, one slow client could make all others wait.
-func (m *Memory) shareMax() int64 { return m.limit / 8 }
+func (m *Memory) maxChargePerConn() int64 { return m.limit / 8 }
 
 func (m *Memory) add(bytes int64) {
 	m.total.Add(bytes)

@@ -26,9 +26,9 @@ type Output struct {
 	progress   progress
 	progressAt time.Duration // when progress last changed
 
-	// longestInTurn is the length of the longest reply that was encoded during a turn, which is a grant of the budget.
+	// longestWithPermit is the length of the longest reply that was encoded with a permit of the budget.
 	// It is reset when all replies are sent. While it is set, even small buffers are counted.
-	longestInTurn int
+	longestWithPermit int
 
 	pool    budget.Pool
 	charged int64        // the bytes that are charged to that pool
@@ -74,12 +74,12 @@ func (o *Output) Len() int { return o.closed.length + len(o.buf) }
 // ReplyBytes returns the part of Len that is replies.
 func (o *Output) ReplyBytes() int { return o.closed.replies + len(o.buf) - o.bufEvents }
 
-// Memory returns the bytes that the output keeps alive, as of the last Count.
+// Memory returns the bytes that the output keeps alive, as of the last UpdateMemoryUsage.
 func (o *Output) Memory() int64 { return o.counted.Load() + o.pinned.Load() }
 
 // Write adds the reply to a four-letter word or to a connect request.
 func (o *Output) Write(b []byte) {
-	o.open()
+	o.openBuffer()
 	o.buf = append(o.buf, b...)
 }
 
@@ -121,7 +121,7 @@ func (o *Output) Sources() iter.Seq2[Source, func(*Shared)] {
 	}
 }
 
-func (o *Output) open() {
+func (o *Output) openBuffer() {
 	if o.buf == nil {
 		o.buf = TakeBuffer()
 	}
@@ -157,8 +157,8 @@ func (o *Output) pop() piece {
 	return p
 }
 
-// forget releases what a piece has counted and pinned.
-func (o *Output) forget(p piece) {
+// releasePiece releases what a piece has counted and pinned.
+func (o *Output) releasePiece(p piece) {
 	o.closed.add(p.sizes, -1)
 	if p.source != nil {
 		o.sources.Add(-1)
@@ -183,14 +183,14 @@ func (o *Output) pin(p *piece, s *Shared) {
 func (o *Output) SourceIsNext() bool { return len(o.pieces) > 0 && o.pieces[0].source != nil }
 
 // Next returns the next bytes for the socket. They may be empty if they come from a Source. Call Next only if Len is
-// positive. Then call Accepted with the number of bytes that the socket has taken at once. If those were not all, call
-// AcceptedRest when it has taken the rest.
+// positive. Then call NoteSent with the number of bytes that the socket has taken at once. If those were not all, call
+// NoteRestSent when it has taken the rest.
 func (o *Output) Next() []byte {
 	switch {
 	case o.SourceIsNext():
 		b, done := o.pieces[0].source.Next(slices.Grow(TakeBuffer(), BufferBytesMax))
 		if done {
-			o.forget(o.pop())
+			o.releasePiece(o.pop())
 		}
 		o.sending = piece{sizes: sizes{length: len(b), own: len(b), events: len(b)}, bytes: b}
 		o.closed.add(o.sending.sizes, 1)
@@ -205,9 +205,9 @@ func (o *Output) Next() []byte {
 	return o.sending.bytes
 }
 
-// PutFirst inserts frames before the bytes that Next has just returned, and returns the combined bytes. It inserts
+// Prepend inserts frames before the bytes that Next has just returned, and returns the combined bytes. It inserts
 // nothing if those bytes are the shared body of a reply.
-func (o *Output) PutFirst(frames []byte) (next []byte, inserted bool) {
+func (o *Output) Prepend(frames []byte) (next []byte, inserted bool) {
 	p := &o.sending
 	if p.pins != nil {
 		return p.bytes, false
@@ -223,8 +223,8 @@ func (o *Output) PutFirst(frames []byte) (next []byte, inserted bool) {
 // dropped.
 func (o *Output) Sending() bool { return o.sending.bytes != nil }
 
-// Accepted notes that the socket has taken the first n bytes from Next at once, and reports whether those were all.
-func (o *Output) Accepted(n int) (all bool) {
+// NoteSent notes that the socket has taken the first n bytes from Next at once, and reports whether those were all.
+func (o *Output) NoteSent(n int) (all bool) {
 	p := &o.sending
 	if n < p.length {
 		taken := sizes{length: n, replies: max(0, p.replies-(p.length-n))}
@@ -235,19 +235,19 @@ func (o *Output) Accepted(n int) (all bool) {
 	if p.pins == nil {
 		Recycle(p.bytes)
 	}
-	o.AcceptedRest()
+	o.NoteRestSent()
 	return true
 }
 
-// AcceptedRest notes that the socket has taken the rest of the bytes from Next.
-func (o *Output) AcceptedRest() {
-	o.forget(o.sending)
+// NoteRestSent notes that the socket has taken the rest of the bytes from Next.
+func (o *Output) NoteRestSent() {
+	o.releasePiece(o.sending)
 	o.sending = piece{}
 }
 
-// Stalled returns for how long the client has read nothing, as observed by successive calls of Stalled. inSocket is the
+// StalledFor returns for how long the client has read nothing, as observed by successive calls of StalledFor. inSocket is the
 // number of bytes that the socket has yet to deliver.
-func (o *Output) Stalled(inSocket int, now time.Duration) time.Duration {
+func (o *Output) StalledFor(inSocket int, now time.Duration) time.Duration {
 	if seen := (progress{o.sends, inSocket}); seen != o.progress || !o.Sending() {
 		o.progress = seen
 		o.progressAt = now
@@ -263,44 +263,44 @@ type progress struct {
 
 // Drop discards everything.
 func (o *Output) Drop() {
-	o.AcceptedRest()
+	o.NoteRestSent()
 	for len(o.pieces) > 0 {
-		o.forget(o.pop())
+		o.releasePiece(o.pop())
 	}
 	o.buf = nil
 	o.bufEvents = 0
-	o.Count()
+	o.UpdateMemoryUsage()
 }
 
-// ChargeTo notes that a reply of this length was added during a turn, and makes the given pool pay for the output's
+// ChargeTo notes that a reply of this length was added with a permit, and makes the given pool pay for the output's
 // replies.
 func (o *Output) ChargeTo(pool budget.Pool, replyBytes int) {
-	o.moveTo(pool)
-	o.longestInTurn = max(o.longestInTurn, replyBytes)
+	o.moveChargeTo(pool)
+	o.longestWithPermit = max(o.longestWithPermit, replyBytes)
 }
 
-func (o *Output) moveTo(pool budget.Pool) {
+func (o *Output) moveChargeTo(pool budget.Pool) {
 	if pool != o.pool {
 		o.charge(0)
 		o.pool = pool
 	}
 }
 
-// IsLarge reports whether the output is so large that the caller must call Count after each addition. Otherwise one
-// call before each send is enough.
-func (o *Output) IsLarge() bool { return o.Len() > BufferBytesMax }
+// NeedsEagerAccounting reports whether the output is so large that the caller must call UpdateMemoryUsage after each addition.
+// Otherwise one call before each send is enough.
+func (o *Output) NeedsEagerAccounting() bool { return o.Len() > BufferBytesMax }
 
-// Count updates the Memory and its budget.
-func (o *Output) Count() {
+// UpdateMemoryUsage updates the Memory and its budget.
+func (o *Output) UpdateMemoryUsage() {
 	own := o.closed.own + cap(o.buf)
 	if o.sending.pins == nil {
 		own += cap(o.sending.bytes) - len(o.sending.bytes)
 	}
-	if o.longestInTurn > 0 && o.ReplyBytes() == 0 {
-		o.moveTo(budget.Main)
-		o.longestInTurn = 0
+	if o.longestWithPermit > 0 && o.ReplyBytes() == 0 {
+		o.moveChargeTo(budget.Main)
+		o.longestWithPermit = 0
 	}
-	hadTurn := o.longestInTurn > 0
+	hadTurn := o.longestWithPermit > 0
 	if own <= BufferBytesMax && !hadTurn {
 		own = 0
 	}
@@ -317,7 +317,7 @@ func (o *Output) Count() {
 		// wait.
 		replies = min(replies, o.ReplyBytes())
 	}
-	o.charge(min(int64(replies), int64(o.longestInTurn)+o.memory.shareMax()))
+	o.charge(min(int64(replies), int64(o.longestWithPermit)+o.memory.maxChargePerConn()))
 }
 
 func (o *Output) charge(bytes int64) {

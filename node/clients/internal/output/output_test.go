@@ -18,10 +18,10 @@ func newOutput(m *Memory) *Output {
 }
 
 func addReply(o *Output, bodyBytes int) {
-	reply := o.Begin(wire.ReplyHeader{Xid: 1})
+	reply := o.BeginReply(wire.ReplyHeader{Xid: 1})
 	reply.Set(append(reply.Buffer(), make([]byte, bodyBytes)...))
 	reply.End()
-	o.Count()
+	o.UpdateMemoryUsage()
 }
 
 // drain returns all bytes. The socket accepts only the first half of each piece at once.
@@ -29,11 +29,11 @@ func drain(o *Output) (sent []byte) {
 	for o.Len() > 0 {
 		b := o.Next()
 		sent = append(sent, b...)
-		if !o.Accepted(len(b) / 2) {
-			o.AcceptedRest()
+		if !o.NoteSent(len(b) / 2) {
+			o.NoteRestSent()
 		}
 	}
-	o.Count()
+	o.UpdateMemoryUsage()
 	return sent
 }
 
@@ -51,9 +51,9 @@ func TestBytesLeaveInOrder(t *testing.T) {
 	o := newOutput(m)
 	o.AddEvents([]byte("a"))
 	o.AddSource(new(letters("bc")), 2, SharedEvents(100))
-	o.Begin(wire.ReplyHeader{Xid: 1}).Withdraw()
-	o.Begin(wire.ReplyHeader{Xid: 2}).EndWith([]byte("shared"), SharedReply(6))
-	failed := o.Begin(wire.ReplyHeader{Xid: 3})
+	o.BeginReply(wire.ReplyHeader{Xid: 1}).Discard()
+	o.BeginReply(wire.ReplyHeader{Xid: 2}).EndWithSharedBody([]byte("shared"), SharedReply(6))
+	failed := o.BeginReply(wire.ReplyHeader{Xid: 3})
 	failed.Set(append(failed.Buffer(), "secret"...))
 	failed.Fail(wire.ErrNoAuth)
 	failed.End()
@@ -74,7 +74,7 @@ func TestEventsCountButMakeNoReplyWait(t *testing.T) {
 		for range 500 {
 			o.AddEvents(make([]byte, 1000))
 		}
-		o.Count()
+		o.UpdateMemoryUsage()
 	}
 	require.True(t, m.Overflows() && overflows > 0)
 	require.True(t, m.Budget().Idle())
@@ -97,7 +97,7 @@ func TestSmallBuffersCountOnlyAfterATurn(t *testing.T) {
 	addReply(o, 10_000)
 	require.Zero(t, m.Bytes())
 	o.ChargeTo(budget.Reserve, 10_000)
-	o.Count()
+	o.UpdateMemoryUsage()
 	require.GreaterOrEqual(t, m.Bytes(), int64(10_000))
 	require.False(t, m.Budget().Idle())
 	drain(o)
@@ -121,7 +121,7 @@ func TestMemoryOfLongRepliesIsFreedOneByOne(t *testing.T) {
 	for range 4 {
 		addReply(o, 1<<20)
 	}
-	require.True(t, o.Accepted(len(o.Next())))
-	o.Count()
+	require.True(t, o.NoteSent(len(o.Next())))
+	o.UpdateMemoryUsage()
 	require.InDelta(t, 3<<20, m.Bytes(), 1<<19)
 }

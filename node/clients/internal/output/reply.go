@@ -7,7 +7,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Reply is a reply that is being written. Nothing else may be added to its output until End, EndWith or Withdraw.
+// Reply is a reply that is being written. Nothing else may be added to its output until End, EndWithSharedBody or Discard.
 type Reply struct {
 	o     *Output
 	start int // where its frame begins in the open buffer
@@ -20,12 +20,12 @@ const headersBytes = wire.FrameHeaderBytes + wire.ReplyHeaderBytes
 // last reply.
 const appendBytesMax = 512 << 10
 
-// Begin begins a reply.
-func (o *Output) Begin(header wire.ReplyHeader) Reply {
+// BeginReply begins a reply.
+func (o *Output) BeginReply(header wire.ReplyHeader) Reply {
 	if len(o.buf) >= appendBytesMax {
 		o.closeBuffer()
 	}
-	o.open()
+	o.openBuffer()
 	start := len(o.buf)
 	o.buf = header.Append(wire.BeginFrame(o.buf))
 	return Reply{o, start}
@@ -34,9 +34,9 @@ func (o *Output) Begin(header wire.ReplyHeader) Reply {
 // writeReplyBytes is the length of the reply to a setData, and about that of most other writes.
 const writeReplyBytes = 88
 
-// ExpectWrites enlarges a nearly full buffer so that it has space for the replies to this many writes, but asks for at
+// GrowForWriteReplies enlarges a nearly full buffer so that it has space for the replies to this many writes, but asks for at
 // most twice its length. Left to itself, append would enlarge the buffer by only a quarter at a time.
-func (o *Output) ExpectWrites(writes int) {
+func (o *Output) GrowForWriteReplies(writes int) {
 	if cap(o.buf)-len(o.buf) < writeReplyBytes {
 		o.buf = slices.Grow(o.buf, min(len(o.buf), writes*writeReplyBytes))
 	}
@@ -66,8 +66,8 @@ func (r Reply) Fail(code wire.ErrorCode) {
 	}
 }
 
-// Withdraw removes the reply.
-func (r Reply) Withdraw() {
+// Discard removes the reply.
+func (r Reply) Discard() {
 	r.o.buf = r.o.buf[:r.start]
 	// Give up the empty buffer. A first attempt at a read may have enlarged it, and thousands of connections may be
 	// waiting with such buffers.
@@ -83,8 +83,8 @@ func (r Reply) End() int {
 	return len(r.o.buf) - r.start
 }
 
-// EndWith is End for a reply whose whole body is shared memory.
-func (r Reply) EndWith(body []byte, shared *Shared) int {
+// EndWithSharedBody is End for a reply whose whole body is shared memory.
+func (r Reply) EndWithSharedBody(body []byte, shared *Shared) int {
 	binary.BigEndian.PutUint32(r.o.buf[r.start:], uint32(wire.ReplyHeaderBytes+len(body)))
 	p := piece{sizes: sizes{length: len(body), replies: len(body)}, bytes: body}
 	r.o.pin(&p, shared)

@@ -49,15 +49,15 @@ func TestWhenALaterWriteMayBeSubmitted(t *testing.T) {
 		}
 		lookups := 0
 		for r := q.NextWrite(); r != nil; r = q.NextWrite() {
-			for ; q.NeedsLength(); lookups++ {
-				q.SetLength(lengths[q.Unmeasured().Op])
+			for ; q.NeedsReplyLength(); lookups++ {
+				q.SetReplyLength(lengths[q.FirstWithUnknownReplyLength().Op])
 			}
 			if !q.MaySubmit(reached) {
 				break
 			}
 			r.Submitted = true
 		}
-		require.Equal(t, test.writes, q.Writes(), test.letters)
+		require.Equal(t, test.writes, q.WritesInFlight(), test.letters)
 		require.Equal(t, test.lookups, lookups, test.letters)
 	}
 }

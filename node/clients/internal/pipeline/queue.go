@@ -39,17 +39,17 @@ func (q *Queue) Bytes() int { return q.bytes }
 // Memory returns the bytes that the queued requests use, not counting the writes in flight.
 func (q *Queue) Memory() int { return q.bytes + (q.Len()-q.writes)*int(unsafe.Sizeof(Request{})) }
 
-// Writes returns the number of writes in flight.
-func (q *Queue) Writes() int { return q.writes }
+// WritesInFlight returns the number of writes in flight.
+func (q *Queue) WritesInFlight() int { return q.writes }
 
-// Syncs returns the number of requests that wait for a read index.
-func (q *Queue) Syncs() int { return q.allSyncs }
+// PendingSyncs returns the number of requests that wait for a read index.
+func (q *Queue) PendingSyncs() int { return q.allSyncs }
 
 // First returns the oldest request.
 func (q *Queue) First() *Request { return &q.items[q.head] }
 
-// Awaits reports whether the first request is the submitted write with this sequence number.
-func (q *Queue) Awaits(sequence uint64) bool {
+// IsHeadWrite reports whether the first request is the submitted write with this sequence number.
+func (q *Queue) IsHeadWrite(sequence uint64) bool {
 	return q.Len() > 0 && q.First().Submitted && q.First().Sequence == sequence
 }
 
@@ -157,25 +157,27 @@ func (q *Queue) MaySubmit(reached uint64) bool {
 	if q.round > reached {
 		return false // a sync still waits, and might be answered only after the write is applied
 	}
-	return q.unmeasured == 0 && q.mayPass()
+	return q.unmeasured == 0 && q.mayWriteOvertakeReads()
 }
 
-// mayPass reports whether the next write may be submitted ahead of the requests before it, judging by the replies whose
+// mayWriteOvertakeReads reports whether the next write may be submitted ahead of the requests before it, judging by the replies whose
 // lengths are known.
-func (q *Queue) mayPass() bool {
+func (q *Queue) mayWriteOvertakeReads() bool {
 	return q.First().Submitted && q.others <= betweenRequestsMax && q.replyBytes <= BetweenBytesMax
 }
 
-// NeedsLength reports whether the next write waits for the length of a reply.
-func (q *Queue) NeedsLength() bool { return q.unmeasured > 0 && !q.AllSubmitted() && q.mayPass() }
+// NeedsReplyLength reports whether the next write waits for the length of a reply.
+func (q *Queue) NeedsReplyLength() bool {
+	return q.unmeasured > 0 && !q.AllSubmitted() && q.mayWriteOvertakeReads()
+}
 
-// Unmeasured returns the first request whose reply's length must be looked up. Call it only if NeedsLength is true.
-func (q *Queue) Unmeasured() *Request { return &q.items[q.submittedUpTo-q.unmeasured] }
+// FirstWithUnknownReplyLength returns the first request whose reply's length must be looked up. Call it only if NeedsReplyLength is true.
+func (q *Queue) FirstWithUnknownReplyLength() *Request { return &q.items[q.submittedUpTo-q.unmeasured] }
 
-// SetLength records the length of the reply to the request that Unmeasured returns. The length must be positive.
-func (q *Queue) SetLength(bytes int) {
+// SetReplyLength records the length of the reply to the request that FirstWithUnknownReplyLength returns. The length must be positive.
+func (q *Queue) SetReplyLength(bytes int) {
 	bytes = min(bytes, BetweenBytesMax+1)
-	q.Unmeasured().replyBytes = int32(bytes)
+	q.FirstWithUnknownReplyLength().replyBytes = int32(bytes)
 	q.replyBytes += bytes
 	q.unmeasured--
 }

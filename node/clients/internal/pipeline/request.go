@@ -29,13 +29,13 @@ type Request struct {
 	Submitted bool // for AfterCommit: set once the event loop has the transaction
 	Xid       int32
 	Op        wire.OpCode
-	Code      wire.ErrorCode      // an error that is already known; wire.OK if the request is to be executed
-	BodyBytes int32               // the length of a submitted write's body, which is no longer kept
-	Multi     tree.MultiShape     // the shape of the request if it is a well-formed multi
-	Forbidden *identity.Forbidden // set if an access rule objects to the request, even in dry-run mode
-	Sequence  uint64              // AfterCommit: the number of its transaction
-	Round     uint64              // AfterReadIndex: the read index that covers it
-	At        time.Duration       // when it arrived, to measure the latency
+	Code      wire.ErrorCode           // an error that is already known; wire.OK if the request is to be executed
+	BodyBytes int32                    // the length of a submitted write's body, which is no longer kept
+	Multi     tree.MultiShape          // the shape of the request if it is a well-formed multi
+	Forbidden *identity.ForbiddenWrite // set if an access rule objects to the request, even in dry-run mode
+	Sequence  uint64                   // AfterCommit: the number of its transaction
+	Round     uint64                   // AfterReadIndex: the read index that covers it
+	At        time.Duration            // when it arrived, to measure the latency
 	Body      []byte
 	InFlight  int // its share of the bytes of the writes in flight
 	Large     int // its share of the bytes of large requests
@@ -54,8 +54,8 @@ func XidOf(payload []byte) int32 { return int32(binary.BigEndian.Uint32(payload)
 // IsLogin reports whether op is a step of a login.
 func IsLogin(op wire.OpCode) bool { return op == wire.OpAuth || op == wire.OpSASL }
 
-// IsRenewal reports whether op renews the watches of a session after a reconnect.
-func IsRenewal(op wire.OpCode) bool { return op == wire.OpSetWatches || op == wire.OpSetWatches2 }
+// IsSetWatches reports whether op renews the watches of a session after a reconnect.
+func IsSetWatches(op wire.OpCode) bool { return op == wire.OpSetWatches || op == wire.OpSetWatches2 }
 
 // PathOf returns the first path in the body of a request, or nothing.
 func PathOf(op wire.OpCode, body []byte) []byte {
@@ -65,7 +65,7 @@ func PathOf(op wire.OpCode, body []byte) []byte {
 		r := wire.NewReader(body)
 		op = wire.OpCode(r.Int())
 		body = body[4:]
-	case IsRenewal(op) || op.Class() == wire.ClassConnection:
+	case IsSetWatches(op) || op.Class() == wire.ClassConnection:
 		return nil
 	}
 	if op == wire.OpMulti || op == wire.OpMultiRead {

@@ -43,7 +43,7 @@ type key struct {
 }
 
 // Cache holds replies in two generations. A reply that is read again moves to the newer generation. The older
-// generation is dropped by Age, or when the newer one is full.
+// generation is dropped by EvictUnused, or when the newer one is full.
 type Cache struct {
 	bytesMax int // the size limit of one generation
 
@@ -67,17 +67,17 @@ func New(unreadBytesMax int64) *Cache {
 
 // Find returns the reply to a read, or nil.
 func (c *Cache) Find(r *Read) *Reply {
-	if reply := c.current(r); reply != nil && reply.Body != nil {
+	if reply := c.validEntry(r); reply != nil && reply.Body != nil {
 		return reply
 	}
 	return nil
 }
 
-// Note records a long reply that a connection has encoded. The body is copied only for its second reader, because many long
+// Store records a long reply that a connection has encoded. The body is copied only for its second reader, because many long
 // replies have just one.
-func (c *Cache) Note(r *Read, body []byte) {
+func (c *Cache) Store(r *Read, body []byte) {
 	reply := &Reply{stat: r.Stat}
-	if last := c.current(r); last != nil {
+	if last := c.validEntry(r); last != nil {
 		if last.Body != nil {
 			return
 		}
@@ -89,8 +89,8 @@ func (c *Cache) Note(r *Read, body []byte) {
 	c.put(key{r.Op, r.Path}, reply)
 }
 
-// current returns the entry for a read, unless it is out of date.
-func (c *Cache) current(r *Read) *Reply {
+// validEntry returns the entry for a read, unless it is out of date.
+func (c *Cache) validEntry(r *Read) *Reply {
 	k := key{r.Op, r.Path}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -133,8 +133,8 @@ func (c *Cache) rotate() {
 	c.bytes = 0
 }
 
-// Age drops the replies that were not read since the previous call.
-func (c *Cache) Age() {
+// EvictUnused drops the replies that were not read since the previous call.
+func (c *Cache) EvictUnused() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rotate()
@@ -142,8 +142,8 @@ func (c *Cache) Age() {
 
 // Clear drops all replies. Call it when znodes can change although their Stats do not.
 func (c *Cache) Clear() {
-	c.Age()
-	c.Age()
+	c.EvictUnused()
+	c.EvictUnused()
 }
 
 // Len returns the number of entries.

@@ -13,17 +13,17 @@ import (
 func TestTheSecondReaderSharesAReplyUntilItsZnodeChanges(t *testing.T) {
 	c := New(0)
 	read := &Read{Op: wire.OpGetData, Path: "/a"}
-	c.Note(read, []byte("body"))
+	c.Store(read, []byte("body"))
 	require.Nil(t, c.Find(read))
-	c.Note(read, []byte("body"))
+	c.Store(read, []byte("body"))
 	require.Equal(t, "body", string(c.Find(read).Body))
-	c.Age()
+	c.EvictUnused()
 	require.NotNil(t, c.Find(read))
-	c.Age()
+	c.EvictUnused()
 	require.Nil(t, c.Find(&Read{Op: wire.OpGetChildren, Path: "/a"}))
 	read.Stat[0]++
 	require.Nil(t, c.Find(read))
-	c.Age()
+	c.EvictUnused()
 	require.Zero(t, c.Len())
 }
 
@@ -35,7 +35,7 @@ func TestASecondPassOverManyZnodesStaysWithinTheLimit(t *testing.T) {
 		reads = append(reads, &Read{Op: wire.OpGetData, Path: fmt.Sprint("/", i)})
 	}
 	for _, read := range slices.Repeat(reads, 2) {
-		c.Note(read, make([]byte, size))
+		c.Store(read, make([]byte, size))
 	}
 	kept := 0
 	for _, generation := range []map[key]*Reply{c.newer, c.older} {

@@ -37,19 +37,19 @@ type Parts struct {
 	Out     *output.Output
 	Feed    *events.Feed
 	Watcher *watches.Watcher
-	Owed    *usage.Reconnect
+	Owed    *usage.ReconnectThreshold
 }
 
 // Conn is a connection that a sidecar has offered to move between servers. Its position is the zxid up to which the
 // client has all its events and the replies to its writes.
 type Conn struct {
 	parts    Parts
-	from     resume.Place // where to resume; empty for a new connection, and once it is resumed
-	accepted bool         // the sidecar knows that this server supports the protocol
-	stays    bool         // the sidecar was told not to move the connection; see Stay
-	bound    bool         // a notice that the connection must stay was put ahead of other output; see Bind
+	from     resume.Checkpoint // where to resume; empty for a new connection, and once it is resumed
+	accepted bool              // the sidecar knows that this server supports the protocol
+	stays    bool              // the sidecar was told not to move the connection; see ForbidResume
+	bound    bool              // a notice that the connection must stay was put ahead of other output; see PinToThisServer
 
-	told   zxid.Zxid // the latest position that the sidecar was told
+	sent   zxid.Zxid // the latest position that the sidecar was told
 	toldAt time.Duration
 }
 
@@ -64,11 +64,11 @@ func New(rest []byte, parts Parts) *Conn {
 
 // Resuming reports whether the connection continues one from another server, and has yet to get what its client has
 // missed.
-func (c *Conn) Resuming() bool { return c.from != resume.Place{} }
+func (c *Conn) Resuming() bool { return c.from != resume.Checkpoint{} }
 
-// MayAttach reports whether to take the session away from its present connection. That is pointless if this server
+// MayTakeOverSession reports whether to take the session away from its present connection. That is pointless if this server
 // could not resume the connection afterwards.
-func (c *Conn) MayAttach(wanted tree.Session) bool {
+func (c *Conn) MayTakeOverSession(wanted tree.Session) bool {
 	if !c.Resuming() {
 		return true
 	}
@@ -76,50 +76,50 @@ func (c *Conn) MayAttach(wanted tree.Session) bool {
 	if s, exists := current.Tree.Session(wanted.ID); !exists || s.Password != wanted.Password {
 		return false
 	}
-	latest, _ := current.Results.Attached(wanted.ID)
-	_, complete := c.receipts(wanted.ID, latest)
+	latest, _ := current.Results.AttachZxids(wanted.ID)
+	_, complete := c.missedReplies(wanted.ID, latest)
 	return complete
 }
 
-// MayAccept repeats the check of MayAttach once this connection has the session, because another connection may have
-// got the session in between. The check cannot be left to Resume: if the sidecar lost this server between Accept and
-// Resume, it would continue from the place that Accept has given it, and the next server would not notice the other
+// MayResumeSession repeats the check of MayTakeOverSession once this connection has the session, because another connection may have
+// got the session in between. The check cannot be left to Resume: if the sidecar lost this server between AppendResumeTerms and
+// Resume, it would continue from the place that AppendResumeTerms has given it, and the next server would not notice the other
 // connection.
-func (c *Conn) MayAccept(session uint64) bool {
+func (c *Conn) MayResumeSession(session uint64) bool {
 	if !c.Resuming() {
 		return true
 	}
-	_, complete := c.receiptsAfterAttach(session)
+	_, complete := c.missedRepliesAfterAttach(session)
 	return complete
 }
 
-// receiptsAfterAttach is like the method receipts, but for a connection that already has the session.
-func (c *Conn) receiptsAfterAttach(session uint64) (receipts []resulthistory.Receipt, complete bool) {
-	_, before := c.parts.State.Current().Results.Attached(session)
-	return c.receipts(session, before)
+// missedRepliesAfterAttach is like the method receipts, but for a connection that already has the session.
+func (c *Conn) missedRepliesAfterAttach(session uint64) (receipts []resulthistory.Receipt, complete bool) {
+	_, before := c.parts.State.Current().Results.AttachZxids(session)
+	return c.missedReplies(session, before)
 }
 
-// receipts returns the receipts (replies to earlier writes) that the client lacks, and reports whether the connection
+// missedReplies returns the receipts (replies to earlier writes) that the client lacks, and reports whether the connection
 // can be resumed. The argument 'previous' is the transaction that gave the session to the last connection before this
 // one.
-func (c *Conn) receipts(session uint64, previous zxid.Zxid) (receipts []resulthistory.Receipt, complete bool) {
+func (c *Conn) missedReplies(session uint64, previous zxid.Zxid) (receipts []resulthistory.Receipt, complete bool) {
 	position := zxid.Zxid(c.from.Position)
-	if previous > zxid.Zxid(c.from.Attached) || !c.parts.Feed.CanContinue(session, position) {
+	if previous > zxid.Zxid(c.from.Attached) || !c.parts.Feed.CanReplayAfter(session, position) {
 		return nil, false
 	}
-	return c.parts.State.Current().Results.Receipts(session, position)
+	return c.parts.State.Current().Results.ResultsAfter(session, position)
 }
 
-// Accept appends this server's resume.Terms to the frame that gives the client a global session, if this server keeps
+// AppendResumeTerms appends this server's resume.Terms to the frame that gives the client a global session, if this server keeps
 // the results that are needed to resume connections.
-func (c *Conn) Accept(frame []byte) []byte {
+func (c *Conn) AppendResumeTerms(frame []byte) []byte {
 	current := c.parts.State.Current()
 	if current.Results == nil {
 		return frame
 	}
 	c.accepted = true
-	here := resume.Place{Position: int64(current.Zxid), Attached: int64(current.Zxid)}
-	return wire.EndFrame(resume.Terms{Place: here, Heartbeats: true}.Append(frame), 0)
+	here := resume.Checkpoint{Position: int64(current.Zxid), Attached: int64(current.Zxid)}
+	return wire.EndFrame(resume.Terms{Checkpoint: here, Heartbeats: true}.Append(frame), 0)
 }
 
 // Resume sets the watches in the body of a setWatches2, and sends the events and replies that the client lacks. It
@@ -131,16 +131,16 @@ func (c *Conn) Resume(body []byte) (complete bool) {
 	if !r.OK() || !req.Whole() || req.RelativeZxid != c.from.Position {
 		return false
 	}
-	receipts, complete := c.receiptsAfterAttach(c.parts.Who.Session())
+	receipts, complete := c.missedRepliesAfterAttach(c.parts.Who.Session())
 	if !complete {
 		return false
 	}
-	frames, allowed := resulthistory.Frames(receipts, c.parts.Who.Reader().Identities, c.hasRightsOf)
+	frames, allowed := resulthistory.EncodeIfAuthorized(receipts, c.parts.Who.TreeReader().Identities, c.hasRightsOf)
 	if !allowed || c.exceedsReplyLimit(frames) {
 		return false
 	}
-	c.parts.Feed.Continue(c.parts.Watcher.Continue(&req), frames)
-	c.from = resume.Place{}
+	c.parts.Feed.SendMissedEvents(c.parts.Watcher.RestoreWatches(&req), frames)
+	c.from = resume.Checkpoint{}
 	return true
 }
 
@@ -164,7 +164,7 @@ func (c *Conn) hasRightsOf(address netip.Addr) bool {
 
 // exceedsReplyLimit reports whether the client's previous server would have sent an error instead of one of these replies.
 func (c *Conn) exceedsReplyLimit(receipts [][]byte) bool {
-	limit := c.parts.Who.Reader().ReplyBytesMax
+	limit := c.parts.Who.TreeReader().ReplyBytesMax
 	for _, frame := range receipts {
 		if limit > 0 && len(frame)-wire.FrameHeaderBytes-resume.FingerprintBytes > limit {
 			return true
@@ -175,42 +175,42 @@ func (c *Conn) exceedsReplyLimit(receipts [][]byte) bool {
 
 // The server regularly tells the sidecar the position of an idle connection. That position must stay within the history
 // that other servers remember, although they may be busy, or have just started. These notices also serve as heartbeats.
-// They are sent by clients.Service.Sweep, which runs at least once a second. A sidecar assumes that the server has
+// They are sent by clients.Service.SweepTimeouts, which runs at least once a second. A sidecar assumes that the server has
 // failed if it gets no notice for 3 s.
 const (
 	positionLagMax = 10_000 // transactions
 	positionAgeMax = 1750 * time.Millisecond
 )
 
-// Refresh tells the sidecar the position if that is due. The event loop calls it between two batches, and needs no lock
+// SendPositionIfDue tells the sidecar the position if that is due. The event loop calls it between two batches, and needs no lock
 // on the state.
-func (c *Conn) Refresh(now time.Duration) (told bool) {
-	if now-c.toldAt < positionAgeMax && c.parts.State.Applied() < c.told+positionLagMax {
+func (c *Conn) SendPositionIfDue(now time.Duration) (sent bool) {
+	if now-c.toldAt < positionAgeMax && c.parts.State.Applied() < c.sent+positionLagMax {
 		return false
 	}
 	c.toldAt = now
-	return c.tell(c.parts.State.Applied())
+	return c.sendPosition(c.parts.State.Applied())
 }
 
-// TellPosition tells the sidecar that the output so far includes all of this client's replies and events for the
+// SendResumeZxid tells the sidecar that the output so far includes all of this client's replies and events for the
 // transactions up to z.
-func (c *Conn) TellPosition(z zxid.Zxid) (told bool) {
-	return z > c.told && c.tell(z)
+func (c *Conn) SendResumeZxid(z zxid.Zxid) (sent bool) {
+	return z > c.sent && c.sendPosition(z)
 }
 
-func (c *Conn) tell(z zxid.Zxid) (told bool) {
+func (c *Conn) sendPosition(z zxid.Zxid) (sent bool) {
 	if !c.accepted || c.Resuming() {
 		return false
 	}
-	c.told = z
+	c.sent = z
 	c.parts.Out.AddEvents(resume.AppendNotice(nil, resume.XidPosition, int64(z)))
 	return true
 }
 
-// Stay tells the sidecar to pass the end of the connection on to the client, instead of resuming it elsewhere. Call it
+// ForbidResume tells the sidecar to pass the end of the connection on to the client, instead of resuming it elsewhere. Call it
 // after every write that was applied but gets no reply, because later events would move the position past that write.
 // It needs no lock on the state.
-func (c *Conn) Stay() (told bool) {
+func (c *Conn) ForbidResume() (sent bool) {
 	if !c.accepted || c.stays {
 		return false
 	}
@@ -219,27 +219,27 @@ func (c *Conn) Stay() (told bool) {
 	return true
 }
 
-// Bind ties the connection to this server if the connection has state that only this server knows. Bind takes the bytes
+// PinToThisServer ties the connection to this server if the connection has state that only this server knows. Bind takes the bytes
 // that the socket is about to get, and returns the bytes to send instead. If there is such state, these begin with a
 // notice that the connection must stay. So the notice always precedes the reply or event that has caused the state.
 // Bind needs no lock on the replicated state.
-func (c *Conn) Bind(next []byte) []byte {
+func (c *Conn) PinToThisServer(next []byte) []byte {
 	if !c.accepted || c.bound {
 		return next
 	}
-	if cause, found := c.ownState(); found {
-		next, c.bound = c.parts.Out.PutFirst(resume.AppendNotice(nil, resume.XidStay, int64(cause)))
+	if cause, found := c.findServerLocalState(); found {
+		next, c.bound = c.parts.Out.Prepend(resume.AppendNotice(nil, resume.XidStay, int64(cause)))
 	}
 	return next
 }
 
-// ownState looks for state that neither another server nor the sidecar could restore. If you add such state to a
+// findServerLocalState looks for state that neither another server nor the sidecar could restore. If you add such state to a
 // connection, list it here.
-func (c *Conn) ownState() (cause resume.Cause, found bool) {
+func (c *Conn) findServerLocalState() (cause resume.Cause, found bool) {
 	switch {
 	case c.parts.Who.RefusedByRules():
 		return resume.RefusedByRule, true
-	case *c.parts.Owed != usage.Reconnect{}:
+	case *c.parts.Owed != usage.ReconnectThreshold{}:
 		return resume.RefusedAtLimit, true
 	}
 	return 0, false

@@ -17,16 +17,16 @@ func TestConnectionsShareTheRateButPingsPass(t *testing.T) {
 	var table Table
 	require.NoError(t, table.Set(Slowdown{Name: "all", Matches: func(tree.Client) bool { return true }, Rate: 1, Left: time.Minute}, now))
 	s := identitytest.NewServer(t, auth.Options{})
-	first := NewPace(&table, s.Client(), func() time.Duration { return now })
-	second := NewPace(&table, s.Client(), func() time.Duration { return now })
-	delays := func(p *Pace, op wire.OpCode) bool {
+	first := NewRateLimiter(&table, s.Client(), func() time.Duration { return now })
+	second := NewRateLimiter(&table, s.Client(), func() time.Duration { return now })
+	delays := func(p *RateLimiter, op wire.OpCode) bool {
 		return p.DelaysRequest(wire.RequestHeader{Op: op}.Append(nil), false, 60_000)
 	}
 
 	require.False(t, delays(&first, wire.OpGetData))
 	require.True(t, delays(&second, wire.OpGetData))
 	require.False(t, delays(&first, wire.OpPing))
-	now = second.Until()
+	now = second.RetryAt()
 	require.False(t, delays(&second, wire.OpGetData))
 	require.Equal(t, []string{"all"}, table.Expire(now+time.Minute))
 	require.False(t, delays(&second, wire.OpGetData))

@@ -1,7 +1,7 @@
 // Package slowdown limits the rate of the clients that an operator has named.
 //
 // Contract. A slowed request waits, and never fails. No connection waits so long that its client hangs up or loses a
-// lock. The lock of a Table may be taken while any other is held. The caller guards a Pace with the same lock as the
+// lock. The lock of a Table may be taken while any other is held. The caller guards a RateLimiter with the same lock as the
 // connection's identity.Client.
 package slowdown
 
@@ -66,22 +66,22 @@ func (s *Table) remove(drop func(*slowdown) bool) (removed []*slowdown) {
 	return removed
 }
 
-// timerSlack is how far in the past a turn may lie. It lets requests catch up after a timer has fired late, which would
+// timerSlack is how far in the past a slot may lie. It lets requests catch up after a timer has fired late, which would
 // otherwise lower the rate.
 const timerSlack = 20 * time.Millisecond
 
-// takeTurn returns when the next request may pass the slowdown d. The argument 'latest' is a deadline: a request whose
-// turn would come later passes at the deadline instead, and does not count against the rate.
-func (s *Table) takeTurn(d *slowdown, now, latest time.Duration) time.Duration {
+// nextSlot returns when the next request may pass the slowdown d. The argument 'latest' is a deadline: a request whose
+// slot would come later passes at the deadline instead, and does not count against the rate.
+func (s *Table) nextSlot(d *slowdown, now, latest time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	turn := max(d.next, now-timerSlack, 1)
+	slot := max(d.next, now-timerSlack, 1)
 	latest = min(latest, d.until)
-	if turn > latest {
+	if slot > latest {
 		return latest
 	}
-	d.next = turn + time.Duration(float64(time.Second)/d.Rate)
-	return turn
+	d.next = slot + time.Duration(float64(time.Second)/d.Rate)
+	return slot
 }
 
 // Set puts a slowdown in force. It replaces a slowdown with the same name.
@@ -97,8 +97,8 @@ func (s *Table) Set(d Slowdown, now time.Duration) error {
 	return nil
 }
 
-// Release ends a slowdown, and reports whether it was in force.
-func (s *Table) Release(name string) bool {
+// Remove ends a slowdown, and reports whether it was in force.
+func (s *Table) Remove(name string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.remove(func(d *slowdown) bool { return d.Name == name })) > 0

@@ -31,9 +31,9 @@ type Conn struct {
 	who      *identity.Client
 	latest   Latest
 
-	// These fields count the requests that Report has not yet added to the shared counters.
+	// These fields count the requests that FlushCounters has not yet added to the shared counters.
 	readLatency latency.Sum
-	readBytes   counters.Tally
+	readBytes   counters.NamespaceTally
 	operations  counters.OperationTally
 
 	random uint64 // the state of the connection's sequence of random numbers
@@ -55,26 +55,26 @@ func NewConn(id uint64, who *identity.Client, c *counters.Counters, sampler *Sam
 	}
 }
 
-// Latest returns the connection's own figures.
-func (c *Conn) Latest() Latest { return c.latest }
+// OwnStats returns the connection's own figures.
+func (c *Conn) OwnStats() Latest { return c.latest }
 
 // AddTo adds its traffic to a sum.
 func (c *Conn) AddTo(sum *Traffic) { sum.add(&c.latest.Traffic) }
 
-// Word counts a four-letter word.
-func (c *Conn) Word() { c.latest.Traffic.Received++ }
+// CountFourLetterWord counts a four-letter word.
+func (c *Conn) CountFourLetterWord() { c.latest.Traffic.Received++ }
 
-// Connect counts a connect request and its reply, which is replyBytes long.
-func (c *Conn) Connect(replyBytes int, now time.Duration) {
+// CountConnect counts a connect request and its reply, which is replyBytes long.
+func (c *Conn) CountConnect(replyBytes int, now time.Duration) {
 	c.latest.Traffic.Received++
 	c.latest.Traffic.addReply(replyBytes, int64(now))
 }
 
-// NewSession counts the creation of a session.
-func (c *Conn) NewSession() { c.operations.Add(wire.OpCreateSession) }
+// CountNewSession counts the creation of a session.
+func (c *Conn) CountNewSession() { c.operations.Add(wire.OpCreateSession) }
 
-// Request counts a request with a complete header.
-func (c *Conn) Request(payload []byte) {
+// CountRequest counts a request with a complete header.
+func (c *Conn) CountRequest(payload []byte) {
 	op := pipeline.OpOf(payload)
 	size := wire.FrameHeaderBytes + len(payload)
 	c.latest.Traffic.Received++
@@ -91,18 +91,18 @@ func (c *Conn) Request(payload []byte) {
 	}
 	c.latest.LastXid = pipeline.XidOf(payload)
 	if sampled {
-		at := targetsOf(op, payload[wire.RequestHeaderBytes:])
+		at := pathsOfRequest(op, payload[wire.RequestHeaderBytes:])
 		c.sample(at, sample{bytes: uint32(size), request: true, write: op.Class() == wire.ClassWrite})
 	}
 }
 
-// Reply counts a reply of this many bytes, and returns how long its request took.
-func (c *Conn) Reply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.Duration) time.Duration {
+// CountReply counts a reply of this many bytes, and returns how long its request took.
+func (c *Conn) CountReply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.Duration) time.Duration {
 	took := now - r.At
 	c.latest.Traffic.addReply(bytes, int64(now))
 	sampled := c.shouldSample(bytes)
 	if sampled && r.Op != wire.OpPing {
-		c.sample(targetsOf(r.Op, r.Body), sample{bytes: uint32(bytes)})
+		c.sample(pathsOfRequest(r.Op, r.Body), sample{bytes: uint32(bytes)})
 	}
 	c.latest.LastOp = r.Op
 	c.latest.LastZxid = z
@@ -112,30 +112,30 @@ func (c *Conn) Reply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.Durat
 	return took
 }
 
-// ReadTook counts the latency of a request that needed no transaction.
-func (c *Conn) ReadTook(took time.Duration) { c.readLatency.Add(took) }
+// ObserveReadLatency counts the latency of a request that needed no transaction.
+func (c *Conn) ObserveReadLatency(took time.Duration) { c.readLatency.Add(took) }
 
-// ReadBytes counts the result of a read for its namespace.
-func (c *Conn) ReadBytes(path []byte, bytes int) { c.readBytes.Add(path, bytes) }
+// CountReadBytes counts the result of a read for its namespace.
+func (c *Conn) CountReadBytes(path []byte, bytes int) { c.readBytes.Add(path, bytes) }
 
-// Event counts a single watch event.
-func (c *Conn) Event(path string, bytes int) {
+// CountEvent counts a single watch event.
+func (c *Conn) CountEvent(path string, bytes int) {
 	sampled := c.shouldSample(bytes)
 	if sampled {
 		c.sample(targetAt([]byte(path)), sample{bytes: uint32(bytes)})
 	}
-	c.Events(1, bytes)
+	c.CountEvents(1, bytes)
 }
 
-// Events counts several watch events, which have this many bytes in all.
-func (c *Conn) Events(count, bytes int) {
+// CountEvents counts several watch events, which have this many bytes in all.
+func (c *Conn) CountEvents(count, bytes int) {
 	c.counters.WatchBytes.Add(uint64(bytes))
 	c.latest.Traffic.Sent += uint64(count)
 	c.latest.Traffic.BytesSent += uint64(bytes)
 }
 
-// Report adds the connection's requests to the shared counters.
-func (c *Conn) Report() {
+// FlushCounters adds the connection's requests to the shared counters.
+func (c *Conn) FlushCounters() {
 	if c.readLatency.Count > 0 {
 		c.counters.Reads.Merge(c.readLatency)
 		c.readLatency = latency.Sum{}
@@ -155,7 +155,7 @@ func (c *Conn) currentRandom() uint64 { return c.random>>(64-randomBits) + 1 }
 
 // sample adds a frame that shouldSample has chosen.
 func (c *Conn) sample(at targets, s sample) {
-	if ids := c.who.List(); c.identityCount != len(ids) {
+	if ids := c.who.Identities(); c.identityCount != len(ids) {
 		client := tree.ClientOf(ids)
 		client.Identities = slices.Clone(client.Identities[:min(len(client.Identities), identitiesShownMax)])
 		c.client = &client

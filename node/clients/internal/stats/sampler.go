@@ -127,7 +127,7 @@ func (s *sample) appendTo(list []Activity, rate float64) []Activity {
 			Client:  s.client,
 			Path:    t.path,
 			Bytes:   rate * float64(s.bytes) * float64(t.bytes) / float64(total),
-			Counted: s.targets.shared(i),
+			Counted: s.targets.commonAncestorLength(i),
 		}
 		if s.request {
 			entry.Requests = rate

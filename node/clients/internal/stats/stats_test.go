@@ -27,7 +27,7 @@ var (
 func TestLightTrafficIsCountedExactlyAfterAFlood(t *testing.T) {
 	c, sampler := newConn(t)
 	for range 100_000 {
-		c.Request(getPayload)
+		c.CountRequest(getPayload)
 	}
 	require.LessOrEqual(t, len(sampler.Activity(0)), samplesMax)
 	for second := range activityPeriods + 1 {
@@ -41,18 +41,18 @@ func TestTotalKeepsClosedConnectionsUntilItIsReset(t *testing.T) {
 	closed, _ := newConn(t)
 	open, _ := newConn(t)
 	received := func() uint64 {
-		sum := total.Base()
+		sum := total.OfClosedConns()
 		open.AddTo(&sum)
 		return sum.Received
 	}
-	closed.Request(getPayload)
-	open.Request(getPayload)
-	total.Take(closed)
+	closed.CountRequest(getPayload)
+	open.CountRequest(getPayload)
+	total.Absorb(closed)
 	require.EqualValues(t, 2, received())
 	total.Reset()
-	total.Discount(open)
+	total.Exclude(open)
 	require.Zero(t, received())
-	require.EqualValues(t, 1, open.Latest().Traffic.Received)
+	require.EqualValues(t, 1, open.OwnStats().Traffic.Received)
 }
 
 // BenchmarkRead counts a request and its reply. Each second of the server's clock has 200,000 reads.
@@ -61,8 +61,8 @@ func BenchmarkRead(b *testing.B) {
 	c, sampler := newConn(b)
 	r := &pipeline.Request{Op: wire.OpGetData, Body: getBody}
 	for i := 0; b.Loop(); i++ {
-		c.Request(getPayload)
-		c.Reply(r, 0, 192, 0)
+		c.CountRequest(getPayload)
+		c.CountReply(r, 0, 192, 0)
 		if i%perSecond == 0 {
 			sampler.Rotate(time.Duration(i/perSecond) * time.Second)
 		}

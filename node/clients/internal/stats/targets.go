@@ -22,9 +22,9 @@ type target struct {
 // targets are the paths of one frame, in the order of a walk through the tree.
 type targets []target
 
-// targetsOf returns the paths at which a request counts: those that a multi writes, those that a multiRead reads, and
+// pathsOfRequest returns the paths at which a request counts: those that a multi writes, those that a multiRead reads, and
 // otherwise its only path.
-func targetsOf(op wire.OpCode, body []byte) targets {
+func pathsOfRequest(op wire.OpCode, body []byte) targets {
 	var c collector
 	switch op {
 	case wire.OpMulti:
@@ -46,10 +46,10 @@ func targetsOf(op wire.OpCode, body []byte) targets {
 }
 
 // targetAt returns the targets of a frame with at most one path.
-func targetAt(path []byte) targets { return targets{{string(shorten(path)), 1}} }
+func targetAt(path []byte) targets { return targets{{string(truncatePath(path)), 1}} }
 
-// shorten replaces a long path by an ancestor.
-func shorten(path []byte) []byte {
+// truncatePath replaces a long path by an ancestor.
+func truncatePath(path []byte) []byte {
 	if len(path) > samplePathBytesMax {
 		return path[:max(1, bytes.LastIndexByte(path[:samplePathBytesMax+1], '/'))]
 	}
@@ -74,7 +74,7 @@ func (c *collector) add(path []byte, size int) {
 	if !bytes.HasPrefix(path, []byte("/")) {
 		return
 	}
-	path = shorten(path)
+	path = truncatePath(path)
 	at, found := slices.BinarySearchFunc(c.list, path, compareInTree)
 	if found {
 		c.list[at].bytes += size
@@ -100,7 +100,7 @@ func (c *collector) add(path []byte, size int) {
 func (t targets) mergeClosest() targets {
 	closest, deepest := 0, -1
 	for i := 1; i < len(t); i++ {
-		if depth := strings.Count(strings.TrimSuffix(t[i].path[:t.shared(i)], "/"), "/"); depth > deepest {
+		if depth := strings.Count(strings.TrimSuffix(t[i].path[:t.commonAncestorLength(i)], "/"), "/"); depth > deepest {
 			closest, deepest = i, depth
 		}
 	}
@@ -122,9 +122,9 @@ func compareInTree(t target, path []byte) int {
 	return len(t.path) - len(path)
 }
 
-// shared returns the length of the path of the smallest subtree that contains both target i and the one before it, or 0
+// commonAncestorLength returns the length of the path of the smallest subtree that contains both target i and the one before it, or 0
 // for the first target.
-func (t targets) shared(i int) (length int) {
+func (t targets) commonAncestorLength(i int) (length int) {
 	if i == 0 {
 		return 0
 	}

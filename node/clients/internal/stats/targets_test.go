@@ -59,7 +59,7 @@ func TestSampleAgreesWithTheTrueCounts(t *testing.T) {
 			for path := range written {
 				want[path]++
 			}
-			c.Request(multiOf(paths...))
+			c.CountRequest(multiOf(paths...))
 			wantBytes += float64(wire.FrameHeaderBytes + len(multiOf(paths...)))
 		}
 		activity := sampler.Activity(time.Second)
@@ -81,7 +81,7 @@ func TestLargeMultiCountsInEachSubtree(t *testing.T) {
 		paths = append(paths, fmt.Sprintf("/jobs/%d", i), fmt.Sprintf("/logs/%d/entry", i))
 	}
 	c, sampler := newConn(t)
-	c.Request(multiOf(append(paths, "/last/x")...))
+	c.CountRequest(multiOf(append(paths, "/last/x")...))
 	activity := sampler.Activity(time.Second)
 	require.Len(t, activity, targetsMax)
 	for _, path := range []string{"/", "/first/x", "/jobs", "/logs", "/last/x"} {
@@ -93,7 +93,7 @@ func TestBrokenMultiCountsOnce(t *testing.T) {
 	whole := multiOf("/a", "", "b")
 	for length := wire.RequestHeaderBytes; length <= len(whole); length++ {
 		c, sampler := newConn(t)
-		c.Request(whole[:length])
+		c.CountRequest(whole[:length])
 		require.Len(t, sampler.Activity(time.Second), 1)
 	}
 }
@@ -109,7 +109,7 @@ func BenchmarkMulti(b *testing.B) {
 			payload, perSecond := multiOf(paths...), 200_000/steps
 			c, sampler := newConn(b)
 			for i := 0; b.Loop(); i++ {
-				c.Request(payload)
+				c.CountRequest(payload)
 				if i%perSecond == 0 {
 					sampler.Rotate(time.Duration(i/perSecond) * time.Second)
 				}

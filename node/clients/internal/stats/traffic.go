@@ -45,21 +45,21 @@ type Total struct {
 	base Traffic // what is not in the counters of open connections
 }
 
-// Base returns the traffic that is in no open connection's counters. The caller adds the open connections with
+// OfClosedConns returns the traffic that is in no open connection's counters. The caller adds the open connections with
 // Conn.AddTo.
-func (t *Total) Base() Traffic { return t.base }
+func (t *Total) OfClosedConns() Traffic { return t.base }
 
-// Take moves the counters of a connection to the total.
-func (t *Total) Take(c *Conn) {
+// Absorb moves the counters of a connection to the total.
+func (t *Total) Absorb(c *Conn) {
 	t.base.add(&c.latest.Traffic)
 	c.latest = Latest{}
 }
 
-// Reset sets the total to zero. Call Discount for each open connection afterwards.
+// Reset sets the total to zero. Call Exclude for each open connection afterwards.
 func (t *Total) Reset() { t.base = Traffic{} }
 
-// Discount keeps a connection's traffic so far out of the total, but leaves its own counters.
-func (t *Total) Discount(c *Conn) {
+// Exclude keeps a connection's traffic so far out of the total, but leaves its own counters.
+func (t *Total) Exclude(c *Conn) {
 	own := &c.latest.Traffic
 	// The unsigned counters may wrap around here. The sum is right again once the connection's own counters are added.
 	t.base.Received -= own.Received

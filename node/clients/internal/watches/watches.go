@@ -31,9 +31,9 @@ func NewLimit(shared *state.Shared, bytesMax int64, overflow func()) *Limit {
 	return &Limit{shared, bytesMax, overflow}
 }
 
-// ResumeBytes returns the memory below which refused watches are accepted again. It is somewhat below the limit,
+// LowWaterBytes returns the memory below which refused watches are accepted again. It is somewhat below the limit,
 // because watches that fire free their memory only until they are set again.
-func (l *Limit) ResumeBytes() int64 { return l.bytesMax - l.bytesMax/16 }
+func (l *Limit) LowWaterBytes() int64 { return l.bytesMax - l.bytesMax/16 }
 
 // Overflows reports whether watches of this size are so far beyond their limit that clients must be disconnected. It
 // tolerates 50 % more than the limit, for the clients that move here when another server fails.
@@ -49,7 +49,7 @@ type Watcher struct {
 	// because clients set a watch again after it has fired.
 	peak int64
 	// borrowed is the number of bytes by which the connection has raised its peak while the server's watches were at
-	// their limit. Add resets it once they are below Limit.ResumeBytes. It is at most borrowedBytesMax.
+	// their limit. Add resets it once they are below Limit.LowWaterBytes. It is at most borrowedBytesMax.
 	borrowed int64
 }
 
@@ -61,8 +61,8 @@ func NewWatcher(limit *Limit, id tree.WatcherID, who *identity.Client) Watcher {
 	return Watcher{limit: limit, id: id, who: who}
 }
 
-// Peak returns the most memory that its watches have taken.
-func (w *Watcher) Peak() int64 { return w.peak }
+// PeakBytes returns the most memory that its watches have taken.
+func (w *Watcher) PeakBytes() int64 { return w.peak }
 
 // Add sets the watch that a read asks for. It returns false if the watch is refused.
 func (w *Watcher) Add(res *tree.ReadResult) (added bool) {
@@ -71,49 +71,49 @@ func (w *Watcher) Add(res *tree.ReadResult) (added bool) {
 	defer limit.state.Watches.Unlock()
 	registry := limit.state.Current().Watches
 	if registry.Admits(w.id, res.Watch, res.Path, limit.bytesMax) {
-		if registry.Bytes() < limit.ResumeBytes() {
+		if registry.Bytes() < limit.LowWaterBytes() {
 			w.borrowed = 0
 		}
 	} else if res.Err == wire.ErrNoNode {
 		_, own := registry.Of(w.id)
 		beyondPeak := max(0, own+tree.WatchBytes(len(res.Path))-w.peak)
 		if w.borrowed+beyondPeak > borrowedBytesMax {
-			w.who.Refuse(clientlog.WatchesFull, clientlog.Details{Limit: limit.bytesMax})
+			w.who.LogRefusal(clientlog.WatchesFull, clientlog.Details{Limit: limit.bytesMax})
 			return false
 		}
 		w.borrowed += beyondPeak
 	}
 	registry.Add(w.id, res.Watch, res.Path)
-	w.count(registry)
+	w.updateMemoryUsage(registry)
 	return true
 }
 
-// Request executes an operation on watches, and appends the body of its reply to dst. Events that a setWatches triggers
+// HandleRequest executes an operation on watches, and appends the body of its reply to dst. Events that a setWatches triggers
 // go to sink.
-func (w *Watcher) Request(op wire.OpCode, body []byte, sink tree.EventSink, dst []byte) ([]byte, wire.ErrorCode) {
+func (w *Watcher) HandleRequest(op wire.OpCode, body []byte, sink tree.EventSink, dst []byte) ([]byte, wire.ErrorCode) {
 	shared := w.limit.state
 	shared.Watches.Lock()
 	defer shared.Watches.Unlock()
 	current := shared.Current()
 	dst, code := current.Tree.WatchRequest(current.Watches, w.id, op, body, sink, dst)
-	w.count(current.Watches)
+	w.updateMemoryUsage(current.Watches)
 	return dst, code
 }
 
-// Continue sets the watches that another connection of the session had, and returns the events that these watches have
+// RestoreWatches sets the watches that another connection of the session had, and returns the events that these watches have
 // missed since.
-func (w *Watcher) Continue(req *wire.SetWatches) *tree.MissedEvents {
+func (w *Watcher) RestoreWatches(req *wire.SetWatches) *tree.MissedEvents {
 	shared := w.limit.state
 	shared.Watches.Lock()
 	defer shared.Watches.Unlock()
 	current := shared.Current()
 	missed := current.Tree.ContinueWatches(current.Watches, w.id, req)
-	w.count(current.Watches)
+	w.updateMemoryUsage(current.Watches)
 	return missed
 }
 
-// count updates peak and checks for an overflow. Call it after each change of the watches, with the registry locked.
-func (w *Watcher) count(registry *tree.WatchRegistry) {
+// updateMemoryUsage updates peak and checks for an overflow. Call it after each change of the watches, with the registry locked.
+func (w *Watcher) updateMemoryUsage(registry *tree.WatchRegistry) {
 	_, own := registry.Of(w.id)
 	w.peak = max(w.peak, own)
 	if w.limit.Overflows(registry.Bytes()) {
@@ -125,9 +125,9 @@ func (w *Watcher) count(registry *tree.WatchRegistry) {
 // Every request of a Java client stays below it.
 const renewalBytesFree = 4 << 20
 
-// RefusesRenewal reports whether a setWatches would add so many watches that its client would be disconnected for them
+// RefusesSetWatches reports whether a setWatches would add so many watches that its client would be disconnected for them
 // anyway. The watches of a single request can need several times as much memory as the limit allows.
-func (w *Watcher) RefusesRenewal(op wire.OpCode, body []byte) bool {
+func (w *Watcher) RefusesSetWatches(op wire.OpCode, body []byte) bool {
 	var req wire.SetWatches
 	r := wire.NewReader(body)
 	if op == wire.OpSetWatches {
@@ -148,7 +148,7 @@ func (w *Watcher) RefusesRenewal(op wire.OpCode, body []byte) bool {
 	if !w.limit.Overflows(max(used, bytes)) {
 		return false
 	}
-	w.who.Refuse(clientlog.RenewalTooLarge, clientlog.Details{Size: bytes, Limit: w.limit.bytesMax})
+	w.who.LogRefusal(clientlog.RenewalTooLarge, clientlog.Details{Size: bytes, Limit: w.limit.bytesMax})
 	return true
 }
 

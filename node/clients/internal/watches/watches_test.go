@@ -21,7 +21,7 @@ func TestOnlyWatchesOnMissingZnodesAreRefused(t *testing.T) {
 	}
 	i := 0
 	for ; watch(i, wire.ErrNoNode); i++ {
-		require.LessOrEqual(t, w.Peak(), int64(100_000+2*borrowedBytesMax))
+		require.LessOrEqual(t, w.PeakBytes(), int64(100_000+2*borrowedBytesMax))
 	}
 	require.Zero(t, overflows)
 	for ; overflows == 0; i++ {
@@ -41,8 +41,8 @@ func TestRenewalIsNotChargedAgainForSharedPaths(t *testing.T) {
 	body := (&wire.SetWatches{Exist: wire.NewStrings(paths...)}).Append(nil)
 	for id := range tree.WatcherID(2) {
 		w := NewWatcher(limit, id+1, s.Client())
-		require.False(t, w.RefusesRenewal(wire.OpSetWatches, body))
-		_, code := w.Request(wire.OpSetWatches, body, nil, nil)
+		require.False(t, w.RefusesSetWatches(wire.OpSetWatches, body))
+		_, code := w.HandleRequest(wire.OpSetWatches, body, nil, nil)
 		require.Equal(t, wire.OK, code)
 	}
 	require.Equal(t, 2*len(paths), s.State.Current().Watches.Count())

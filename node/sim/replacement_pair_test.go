@@ -39,10 +39,10 @@ func TestFormerDirectoryGetsItsVoteBack(t *testing.T) {
 	end := func(s *server) {
 		s.stop()
 		s.fs.Kill()
-		w.network.crashed(s)
+		w.network.onCrash(s)
 	}
 	end(original)
-	both := w.newMachine(original, w.randomStream(55))
+	both := w.newReplacementMachine(original, w.randomStream(55))
 	both.replacement.start()
 	w.await(t, "the empty directory gets the vote", servesWithVote(both.replacement))
 
@@ -52,7 +52,7 @@ func TestFormerDirectoryGetsItsVoteBack(t *testing.T) {
 	original.start()
 	w.await(t, "the original directory gets the vote back", servesWithVote(original))
 	for _, s := range w.servers {
-		if left := s.engine.Observations(); len(left) > 0 {
+		if left := s.engine.Problems(); len(left) > 0 {
 			t.Errorf("server %d reports %v", s.id, left)
 		}
 	}

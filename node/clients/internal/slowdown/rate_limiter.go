@@ -9,9 +9,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Pace applies the slowdowns to one connection. Each request that is slowed gets a turn, which is the time at which it
+// RateLimiter applies the slowdowns to one connection. Each request that is slowed gets a slot, which is the time at which it
 // may pass.
-type Pace struct {
+type RateLimiter struct {
 	table *Table
 	who   *identity.Client
 	now   func() time.Duration
@@ -24,8 +24,8 @@ type Pace struct {
 	// changedAt is when slowdown last changed. Requests that had arrived by then may have waited for a slowdown.
 	changedAt time.Duration
 
-	due   time.Duration // when the next request may pass; 0 if it has not been given a turn yet
-	until time.Duration // when a delayed request should be checked again; see Until
+	due   time.Duration // when the next request may pass; 0 if it has not been given a slot yet
+	until time.Duration // when a delayed request should be checked again; see RetryAt
 
 	// confirmedAt is when the client last asked the leader to confirm its lease on a lock; 0 if it never has.
 	confirmedAt time.Duration
@@ -51,59 +51,63 @@ const (
 	restoringMax = 8
 )
 
-// NewPace returns the pace of a client.
-func NewPace(table *Table, who *identity.Client, now func() time.Duration) Pace {
-	return Pace{table: table, who: who, now: now}
+// NewRateLimiter returns the pace of a client.
+func NewRateLimiter(table *Table, who *identity.Client, now func() time.Duration) RateLimiter {
+	return RateLimiter{table: table, who: who, now: now}
 }
 
-// Until returns when to ask again after a delay.
-func (p *Pace) Until() time.Duration { return p.until }
+// RetryAt returns when to ask again after a delay.
+func (p *RateLimiter) RetryAt() time.Duration { return p.until }
 
 // Slowed reports whether a slowdown matched the client at its last request. It also returns when the client's slowdown
 // last changed.
-func (p *Pace) Slowed() (slowed bool, changedAt time.Duration) { return p.slowdown != nil, p.changedAt }
+func (p *RateLimiter) Slowed() (slowed bool, changedAt time.Duration) {
+	return p.slowdown != nil, p.changedAt
+}
 
 // DelaysRequest reports whether a request, which has at least a header, must wait. A long request does not, because it
 // has already waited in DelaysLongFrame.
-func (p *Pace) DelaysRequest(request []byte, long bool, timeoutMs int32) bool {
+func (p *RateLimiter) DelaysRequest(request []byte, long bool, timeoutMs int32) bool {
 	op := pipeline.OpOf(request)
-	confirms := isConfirmation(op, request[wire.RequestHeaderBytes:])
+	confirms := isLeaseConfirmation(op, request[wire.RequestHeaderBytes:])
 	if confirms {
 		p.confirmedAt = p.now()
 	}
 	if long {
 		return false
 	}
-	return p.waitsForTurn(op == wire.OpPing || op == wire.OpCloseSession, confirms, timeoutMs)
+	return p.mustDelay(op == wire.OpPing || op == wire.OpCloseSession, confirms, timeoutMs)
 }
 
-// IgnoresReads reports whether the caller may skip DelaysRequest for a plain read, because no client is slowed and the
-// read would not change the Pace.
-func (p *Pace) IgnoresReads() bool {
+// CanSkipForReads reports whether the caller may skip DelaysRequest for a plain read, because no client is slowed and the
+// read would not change the RateLimiter.
+func (p *RateLimiter) CanSkipForReads() bool {
 	return p.table.list.Load() == nil && p.chosenFrom == nil && p.restoring == 0
 }
 
 // DelaysLongFrame is like DelaysRequest, but for a long request that has not claimed its memory yet. Such a request
 // waits before it claims the memory, so that it does not keep that memory from clients that are not slowed.
-func (p *Pace) DelaysLongFrame(timeoutMs int32) bool { return p.waitsForTurn(false, false, timeoutMs) }
-
-// DelaysNewSession is like DelaysRequest, but for a connect request that asks for a new session.
-func (p *Pace) DelaysNewSession(timeoutMs int32) bool {
-	return p.choose() != nil && p.awaitTurn(timeoutMs)
+func (p *RateLimiter) DelaysLongFrame(timeoutMs int32) bool {
+	return p.mustDelay(false, false, timeoutMs)
 }
 
-// Restore lets the next few requests pass. A client that continues its session needs them to restore its logins and
-// watches.
-func (p *Pace) Restore() { p.restoring = restoringMax }
+// DelaysNewSession is like DelaysRequest, but for a connect request that asks for a new session.
+func (p *RateLimiter) DelaysNewSession(timeoutMs int32) bool {
+	return p.matchingSlowdown() != nil && p.reserveSlot(timeoutMs)
+}
 
-// waitsForTurn applies the slowdown to a request, and reports whether the request must wait. neverSlowed is set for the
+// AllowNextRequests lets the next few requests pass. A client that continues its session needs them to restore its logins and
+// watches.
+func (p *RateLimiter) AllowNextRequests() { p.restoring = restoringMax }
+
+// mustDelay applies the slowdown to a request, and reports whether the request must wait. neverSlowed is set for the
 // kinds of request that always pass. The argument 'confirms' is set if the request confirms a lease.
-func (p *Pace) waitsForTurn(neverSlowed, confirms bool, timeoutMs int32) bool {
+func (p *RateLimiter) mustDelay(neverSlowed, confirms bool, timeoutMs int32) bool {
 	if p.restoring > 0 {
 		p.restoring--
 		return false
 	}
-	if p.choose() == nil || neverSlowed {
+	if p.matchingSlowdown() == nil || neverSlowed {
 		return false
 	}
 
@@ -120,16 +124,16 @@ func (p *Pace) waitsForTurn(neverSlowed, confirms bool, timeoutMs int32) bool {
 		p.exempted++
 		return false
 	}
-	waits := p.awaitTurn(timeoutMs)
+	waits := p.reserveSlot(timeoutMs)
 	if waits && holdsLease && now < overdueAt {
 		p.until = min(p.until, overdueAt)
 	}
 	return waits
 }
 
-// isConfirmation reports whether a request is one that client.Confirm sends: a linearizable exists without a watch, or a multi with
+// isLeaseConfirmation reports whether a request is one that client.Confirm sends: a linearizable exists without a watch, or a multi with
 // one check.
-func isConfirmation(op wire.OpCode, body []byte) bool {
+func isLeaseConfirmation(op wire.OpCode, body []byte) bool {
 	switch op {
 	case wire.OpLinearizable:
 		r := wire.NewReader(body)
@@ -150,13 +154,13 @@ func isConfirmation(op wire.OpCode, body []byte) bool {
 	return false
 }
 
-// awaitTurn reserves a turn in the connection's slowdown, unless the connection already has one. If the turn has not
-// come, it sets p.until and returns true. No turn is more than a fifth of the session's timeout away.
-func (p *Pace) awaitTurn(timeoutMs int32) (waits bool) {
+// reserveSlot reserves a slot in the connection's slowdown, unless the connection already has one. If the slot has not
+// come, it sets p.until and returns true. No slot is more than a fifth of the session's timeout away.
+func (p *RateLimiter) reserveSlot(timeoutMs int32) (waits bool) {
 	now := p.now()
 	if p.due == 0 {
 		latest := now + time.Duration(timeoutMs)*time.Millisecond/5
-		p.due = p.table.takeTurn(p.slowdown, now, latest)
+		p.due = p.table.nextSlot(p.slowdown, now, latest)
 	}
 	if now >= p.due {
 		p.due = 0
@@ -166,17 +170,17 @@ func (p *Pace) awaitTurn(timeoutMs int32) (waits bool) {
 	return true
 }
 
-// choose returns the slowdown that holds for the client; nil for none.
-func (p *Pace) choose() *slowdown {
+// matchingSlowdown returns the slowdown that holds for the client; nil for none.
+func (p *RateLimiter) matchingSlowdown() *slowdown {
 	list := p.table.list.Load()
-	if list == p.chosenFrom && len(p.who.List()) == p.identityCount {
+	if list == p.chosenFrom && len(p.who.Identities()) == p.identityCount {
 		return p.slowdown
 	}
 	p.chosenFrom = list
-	p.identityCount = len(p.who.List())
+	p.identityCount = len(p.who.Identities())
 	var strictest *slowdown
-	if list != nil && !p.who.From().Internal {
-		client := tree.ClientOf(p.who.List())
+	if list != nil && !p.who.Connection().Internal {
+		client := tree.ClientOf(p.who.Identities())
 		for _, d := range *list {
 			if d.Matches(client) && (strictest == nil || d.Rate < strictest.Rate) {
 				strictest = d

@@ -14,9 +14,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/peer"
 )
 
-// Contact is a server that has answered at an address that the user has named. From this machine,
+// Seed is a server that has answered at an address that the user has named. From this machine,
 // the members' addresses may lead to a different cluster, so only the contact says which one is meant.
-type Contact struct {
+type Seed struct {
 	Cluster remote.Cluster
 	Self    *remote.Self // its reply
 
@@ -30,23 +30,23 @@ var ErrNoAnswer = errors.New("no server answers")
 // from here.
 var ErrOnlyClientPort = errors.New("only the client port can be reached from here, as with a tunnel or a published port")
 
-// Reach returns the first server of a cluster that this machine can follow. If the caller has tried
+// FindSeed returns the first server of a cluster that this machine can follow. If the caller has tried
 // TLS in vain, handshakeErr says why, which explains a port that stays silent.
-func Reach(ctx context.Context, cluster remote.Cluster, handshakeErr error) (*Contact, error) {
-	return reach(ctx, cluster, handshakeErr, checkFollowable)
+func FindSeed(ctx context.Context, cluster remote.Cluster, handshakeErr error) (*Seed, error) {
+	return findSeed(ctx, cluster, handshakeErr, checkFollowable)
 }
 
-// AwaitAnswer is Reach for a command that needs only the client port.
+// AwaitAnswer is FindSeed for a command that needs only the client port.
 func AwaitAnswer(ctx context.Context, cluster remote.Cluster, handshakeErr error) error {
-	_, err := reach(ctx, cluster, handshakeErr, func(context.Context, *remote.Self) error { return nil })
+	_, err := findSeed(ctx, cluster, handshakeErr, func(context.Context, *remote.Self) error { return nil })
 	return err
 }
 
-func reach(ctx context.Context, cluster remote.Cluster, handshakeErr error, check func(context.Context, *remote.Self) error) (*Contact, error) {
+func findSeed(ctx context.Context, cluster remote.Cluster, handshakeErr error, check func(context.Context, *remote.Self) error) (*Seed, error) {
 	self, err := findServer(ctx, cluster, check)
 	switch {
 	case err == nil:
-		return &Contact{Cluster: cluster, Self: self}, nil
+		return &Seed{Cluster: cluster, Self: self}, nil
 	case errors.Is(err, ErrOnlyClientPort): // a server has answered
 		return nil, err
 	case remote.Mute(err) && handshakeErr != nil: // the port waits for TLS
@@ -100,14 +100,14 @@ func checkFollowable(ctx context.Context, contact *remote.Self) error {
 	return conn.Close()
 }
 
-// Fits reports whether a data directory is unused, or has the data of the contact's cluster.
-func (c *Contact) Fits(data string) bool {
-	_, err := ownerOf(data, c.Self)
+// MatchesDataDir reports whether a data directory is unused, or has the data of the contact's cluster.
+func (c *Seed) MatchesDataDir(data string) bool {
+	_, err := serverIDOfDataDir(data, c.Self)
 	return err == nil
 }
 
 // CheckHello refuses the servers of other clusters.
-func (c *Contact) CheckHello(h *peer.Hello) error {
+func (c *Seed) CheckHello(h *peer.Hello) error {
 	if h.Cluster == [16]byte{} {
 		return nil
 	}
@@ -118,8 +118,8 @@ func (c *Contact) CheckHello(h *peer.Hello) error {
 	return err
 }
 
-// CheckHellosSoFar returns an error if another cluster has answered at a member's address.
-func (c *Contact) CheckHellosSoFar() error {
+// CheckNoOtherClusterSeen returns an error if another cluster has answered at a member's address.
+func (c *Seed) CheckNoOtherClusterSeen() error {
 	if !c.metOther.Load() {
 		return nil
 	}
@@ -127,14 +127,14 @@ func (c *Contact) CheckHellosSoFar() error {
 }
 
 // CheckCluster returns an error if a cluster's ID is known to differ from the contact's.
-func (c *Contact) CheckCluster(id string) error {
+func (c *Seed) CheckCluster(id string) error {
 	if c.Self.Cluster == "" || id == "" || id == c.Self.Cluster {
 		return nil
 	}
 	return c.otherClusterError()
 }
 
-func (c *Contact) otherClusterError() error {
+func (c *Seed) otherClusterError() error {
 	return fmt.Errorf("from here, the addresses that %s has for its members lead to another cluster; "+
 		"run this where they are valid, such as on a server's machine or in its container", c.Self.Address)
 }

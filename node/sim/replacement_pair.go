@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// twins are two machines with one server number: one that operators believe lost, and its replacement.
-type twins struct {
+// replacementPair are two machines with one server number: one that operators believe lost, and its replacement.
+type replacementPair struct {
 	former      *server
 	replacement *server // in World.servers
 
@@ -28,8 +28,9 @@ type view struct {
 	acceptsBoth bool // the twin that it does not dial can still connect to it
 }
 
-// newMachine gives the number of s to a machine with an empty data directory, which is not started yet. s keeps its own directory.
-func (w *World) newMachine(s *server, r *rand.Rand) *twins {
+// newReplacementMachine gives the number of s to a machine with an empty data directory, which is not started yet. s keeps its own
+// directory.
+func (w *World) newReplacementMachine(s *server, r *rand.Rand) *replacementPair {
 	fresh := &server{
 		w:           w,
 		id:          s.id,
@@ -42,18 +43,18 @@ func (w *World) newMachine(s *server, r *rand.Rand) *twins {
 		joins:       s.joins,
 	}
 	w.servers[s.id-1] = fresh
-	w.network.twins = &twins{former: s, replacement: fresh, r: r}
+	w.network.twins = &replacementPair{former: s, replacement: fresh, r: r}
 	return w.network.twins
 }
 
-// replaceRunning starts an empty server at the address of a voter that still runs. For a while, that address leads to
+// replaceRunningVoter starts an empty server at the address of a voter that still runs. For a while, that address leads to
 // the old and the new machine alternately.
-func (w *World) replaceRunning(s *server, r *rand.Rand) {
+func (w *World) replaceRunningVoter(s *server, r *rand.Rand) {
 	if !s.up || s.damaged || !s.core().Eligible() || !w.canLoseDirectory(s) {
 		return
 	}
 	w.trace("server %d is replaced while it runs", s.id)
-	t := w.newMachine(s, r)
+	t := w.newReplacementMachine(s, r)
 	t.views = make(map[zxid.ServerID]view)
 	for _, o := range w.servers {
 		t.views[o.id] = view{dialsFormer: true}
@@ -63,13 +64,13 @@ func (w *World) replaceRunning(s *server, r *rand.Rand) {
 	t.keepRerouting()
 	w.sched.after(2_000_000+r.Int64N(10_000_000), func() {
 		if w.network.twins == t {
-			w.retireFormer()
+			w.stopReplacedMachine()
 		}
 	})
 }
 
-// retireFormer ends the former machine for good, if there is one.
-func (w *World) retireFormer() {
+// stopReplacedMachine ends the former machine for good, if there is one.
+func (w *World) stopReplacedMachine() {
 	t := w.network.twins
 	if t == nil {
 		return
@@ -77,13 +78,13 @@ func (w *World) retireFormer() {
 	w.trace("the former server %d is lost for good", t.former.id)
 	t.former.gone = true
 	t.former.stop()
-	w.network.crashed(t.former)
+	w.network.onCrash(t.former)
 	w.check.archiveLog(t.former)
 	w.network.twins = nil
 }
 
 // keepRerouting repeatedly picks one of the twins, and makes their shared address lead to it for some of the servers.
-func (t *twins) keepRerouting() {
+func (t *replacementPair) keepRerouting() {
 	w := t.former.w
 	if w.network.twins != t {
 		return
@@ -95,7 +96,7 @@ func (t *twins) keepRerouting() {
 
 // maybeReroute acts when the twin s proposes a change of the members, chooses an epoch, or becomes the established
 // leader. In half of these cases, it makes the shared address point to the other twin shortly afterward.
-func (t *twins) maybeReroute(s *server, e *zab.Event) {
+func (t *replacementPair) maybeReroute(s *server, e *zab.Event) {
 	if t == nil || t.views == nil {
 		return
 	}
@@ -119,12 +120,12 @@ func (t *twins) maybeReroute(s *server, e *zab.Event) {
 
 // reroute makes the given callers reach the chosen twin when they dial the shared address. If the argument 'elected' is
 // true, and that twin is running and eligible, it also tries to become the leader, and the callers follow it at once.
-func (t *twins) reroute(chosen *server, callers []*server, elected bool) {
+func (t *replacementPair) reroute(chosen *server, callers []*server, elected bool) {
 	w := chosen.w
 	elected = elected && chosen.up && chosen.core().Eligible()
 	w.trace("the address of server %d shifts to its data directory %d", chosen.id, chosen.incarnation)
 	if elected && !chosen.core().IsLeader() {
-		chosen.operate(func(r *replica.Replica) { forceRole(r.Core(), chosen.id, chosen.id) })
+		chosen.runInLoop(func(r *replica.Replica) { forceRole(r.Core(), chosen.id, chosen.id) })
 	}
 	for _, o := range callers {
 		if o.id == chosen.id {
@@ -137,13 +138,13 @@ func (t *twins) reroute(chosen *server, callers []*server, elected bool) {
 			}
 		}
 		if elected {
-			o.operate(func(r *replica.Replica) { forceRole(r.Core(), o.id, chosen.id) })
+			o.runInLoop(func(r *replica.Replica) { forceRole(r.Core(), o.id, chosen.id) })
 		}
 	}
 }
 
 // areSeparated reports whether one of two machines is a twin that the other cannot see.
-func (t *twins) areSeparated(a, b *server) bool {
+func (t *replacementPair) areSeparated(a, b *server) bool {
 	if t == nil || t.views == nil {
 		return false
 	}
@@ -157,8 +158,8 @@ func (t *twins) areSeparated(a, b *server) bool {
 	return v.dialsFormer != (b == t.former)
 }
 
-// dialsFormer reports whether s reaches the former machine when it dials an address of the server with this number.
-func (t *twins) dialsFormer(s *server, id zxid.ServerID, address string) bool {
+// dialReachesOldMachine reports whether s reaches the former machine when it dials an address of the server with this number.
+func (t *replacementPair) dialReachesOldMachine(s *server, id zxid.ServerID, address string) bool {
 	if t == nil || id != t.former.id {
 		return false
 	}

@@ -23,15 +23,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/zkfiles"
 )
 
-// Place is where a ZooKeeper keeps its data.
-type Place struct {
+// DataDirs is where a ZooKeeper keeps its data.
+type DataDirs struct {
 	Data string // dataDir
 	Logs string // dataLogDir; "" means the same as Data
 }
 
 // logs returns the folder with ZooKeeper's logs.
-func (p Place) logs() string {
-	if p.Logs == "" || zkfiles.Same(p.Logs, p.Data) {
+func (p DataDirs) logs() string {
+	if p.Logs == "" || zkfiles.SameDirectory(p.Logs, p.Data) {
 		return folder(p.Data)
 	}
 	return folder(p.Logs)
@@ -39,7 +39,7 @@ func (p Place) logs() string {
 
 // Written returns the folders of ZooKeeper that a server has to write to when it replaces ZooKeeper; nil if there is nothing to
 // replace.
-func (p Place) Written() []string {
+func (p DataDirs) Written() []string {
 	if owner, _ := p.Owner(); owner != ZooKeeper {
 		return nil
 	}
@@ -67,7 +67,7 @@ var ErrBoth = errors.New("both ZooKeeper and zabkeeper have data here")
 const replacedFile = "replaced"
 
 // Owner finds out whose data is in the directory.
-func (p Place) Owner() (Owner, error) {
+func (p DataDirs) Owner() (Owner, error) {
 	found, err := p.Folders()
 	if err != nil {
 		return NoOwner, err
@@ -88,10 +88,10 @@ func (p Place) Owner() (Owner, error) {
 }
 
 // fenceFile returns the name of the file that fences ZooKeeper's files.
-func (p Place) fenceFile() string { return filepath.Join(p.logs(), zkfiles.ClosedLog) }
+func (p DataDirs) fenceFile() string { return filepath.Join(p.logs(), zkfiles.ClosedLog) }
 
 // isUnfenced reports whether an operator has removed the fence from ZooKeeper's files.
-func (p Place) isUnfenced() bool {
+func (p DataDirs) isUnfenced() bool {
 	return exists(filepath.Join(p.Data, replacedFile)) && exists(p.logs()) && !exists(p.fenceFile()) && !p.epochIsFenced()
 }
 
@@ -110,7 +110,7 @@ func (o *Options) discardEarlierRun() error {
 // NoteFounding records in ZooKeeper's file currentEpoch that the cluster is bootstrapped, and that this server has a
 // data directory of its own. If that directory is lost later, the server joins the others as a server with an empty
 // disk does (rule founders-begin-once).
-func (p Place) NoteFounding() error {
+func (p DataDirs) NoteFounding() error {
 	var d standin.Disk
 	if _, err := d.ReadCurrentEpoch(p.currentEpoch()); err != nil || d.Founding == nil || !exists(filepath.Join(p.Data, datadir.IdentityFile)) {
 		return nil //nolint:nilerr // the server has not replaced an ensemble's ZooKeeper, or has noted it already
@@ -120,22 +120,22 @@ func (p Place) NoteFounding() error {
 }
 
 // currentEpoch returns the content of ZooKeeper's file currentEpoch, or nil if it cannot be read.
-func (p Place) currentEpoch() []byte {
+func (p DataDirs) currentEpoch() []byte {
 	text, _ := os.ReadFile(filepath.Join(folder(p.Data), currentEpochFile))
 	return text
 }
 
 // epochIsFenced reports whether the servers of an ensemble have fenced ZooKeeper's files together, through the file currentEpoch.
-func (p Place) epochIsFenced() bool { return standin.IsClosed(p.currentEpoch()) }
+func (p DataDirs) epochIsFenced() bool { return standin.IsClosed(p.currentEpoch()) }
 
 // joined reports whether this server belongs to a cluster, even if its own directory is empty.
-func (p Place) joined() bool {
+func (p DataDirs) joined() bool {
 	joined, err := new(standin.Disk).ReadCurrentEpoch(p.currentEpoch())
 	return joined && err == nil
 }
 
 // Folders returns the folders with ZooKeeper's files.
-func (p Place) Folders() (found []string, err error) {
+func (p DataDirs) Folders() (found []string, err error) {
 	for _, dir := range []string{folder(p.Data), p.logs()} {
 		entries, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

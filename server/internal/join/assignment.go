@@ -34,8 +34,8 @@ type Request struct {
 	Token GivenToken
 }
 
-// Place is what a server has been granted.
-type Place struct {
+// Assignment is what a server has been granted.
+type Assignment struct {
 	Own     config.Row
 	Members []wire.EnsembleServer
 	Token   string // "" if the server needs none, or could not get one
@@ -43,24 +43,24 @@ type Place struct {
 
 var errOtherCluster = errors.New("the data of another cluster")
 
-// Ask returns the place of a server that joins for the first time. It leaves the server's ports open
+// RequestAssignment returns the place of a server that joins for the first time. It leaves the server's ports open
 // in 'held', also if it returns an error.
-func Ask(ctx context.Context, contact *Contact, r Request, held *Ports) (Place, error) {
+func RequestAssignment(ctx context.Context, contact *Seed, r Request, held *Ports) (Assignment, error) {
 	own, token, err := r.chooseRow(ctx, contact.Cluster, contact.Self)
 	if err != nil {
-		return Place{}, err
+		return Assignment{}, err
 	}
 	// Open the ports only after asking the cluster. --join may name this server too, and a request to a port that is
 	// open but not served yet would hang.
-	if err := held.hold(&own, r.listenHost(&own), len(r.Ports) > 0); err != nil {
-		return Place{}, err
+	if err := held.reserve(&own, r.listenHost(&own), len(r.Ports) > 0); err != nil {
+		return Assignment{}, err
 	}
-	return Place{Own: own, Members: contact.Self.Ensemble(), Token: token}, nil
+	return Assignment{Own: own, Members: contact.Self.Ensemble(), Token: token}, nil
 }
 
 // chooseRow returns the row of a server that joins for the first time, and its token, which may be "".
 func (r Request) chooseRow(ctx context.Context, cluster remote.Cluster, contact *remote.Self) (config.Row, string, error) {
-	owner, err := ownerOf(r.Data, contact)
+	owner, err := serverIDOfDataDir(r.Data, contact)
 	if err != nil {
 		return config.Row{}, "", err
 	}
@@ -82,20 +82,20 @@ func (r Request) chooseRow(ctx context.Context, cluster remote.Cluster, contact 
 			return own, "", checkNotRunning(ctx, cluster, &member, contact)
 		}
 	}
-	token, reserved, err := r.Token.First(ctx, cluster)
+	token, reserved, err := r.Token.ForFirstJoin(ctx, cluster)
 	if err != nil {
 		return own, "", err
 	}
 	own.ID = cmp.Or(own.ID, reserved)
 	if own.ID == 0 { // without an invitation, the cluster has reserved no number
-		own.ID = freeNumber(ctx, cluster, contact)
+		own.ID = nextFreeServerID(ctx, cluster, contact)
 	}
 	return own, token, nil
 }
 
-// ownerOf returns the number of the server that has used a data directory, or 0 if the directory is unused. It returns
+// serverIDOfDataDir returns the number of the server that has used a data directory, or 0 if the directory is unused. It returns
 // an error if the data belongs to a different cluster than the contacted server does.
-func ownerOf(data string, contact *remote.Self) (uint32, error) {
+func serverIDOfDataDir(data string, contact *remote.Self) (uint32, error) {
 	if data == "" || !datadir.IsUsed(vfs.OS{}, data) {
 		return 0, nil
 	}
@@ -117,7 +117,7 @@ func checkAddressIsFree(own *config.Row, contact *remote.Self) error {
 		if member.Number == own.ID {
 			continue
 		}
-		if member.ElectionAddress() == own.ServerAddress() || member.QuorumAddress() == own.LeaderAddress() {
+		if member.ElectionAddress() == own.ElectionAddress() || member.QuorumAddress() == own.LeaderAddress() {
 			return fmt.Errorf("server %[1]d is a member with this server's address, %[2]s. If it is lost, take its place with "+
 				"--id %[1]d, or run 'zabkeeper node remove %[1]d' first. Otherwise choose other --ports", member.Number, member.String())
 		}
@@ -147,14 +147,14 @@ func leaderOf(ctx context.Context, cluster remote.Cluster, contact *remote.Self)
 	return cmp.Or(cluster.Asker().Member(ctx, contact, contact.Leader), contact)
 }
 
-// freeNumber returns a number above those of all members and joined servers.
-func freeNumber(ctx context.Context, cluster remote.Cluster, contact *remote.Self) uint32 {
+// nextFreeServerID returns a number above those of all members and joined servers.
+func nextFreeServerID(ctx context.Context, cluster remote.Cluster, contact *remote.Self) uint32 {
 	highest := contact.Number
 	for _, s := range contact.ServerStatus.Ensemble() {
 		highest = max(highest, s.Number)
 	}
 	for _, f := range leaderOf(ctx, cluster, contact).Followers {
-		if f.Number < replica.HelperNumbers {
+		if f.Number < replica.FirstTransientID {
 			highest = max(highest, f.Number)
 		}
 	}
@@ -208,10 +208,10 @@ func portsOf(server *remote.Self) []int {
 	return []int{0, 0, 0}
 }
 
-// Allows reports whether a row has the address and the ports that the request asks for.
-func (r Request) Allows(row *config.Row) bool {
+// MatchesRow reports whether a row has the address and the ports that the request asks for.
+func (r Request) MatchesRow(row *config.Row) bool {
 	fits := func(asked int, port uint16) bool { return asked == 0 || asked == int(port) }
-	if len(r.Ports) > 0 && !slices.EqualFunc(r.Ports, []uint16{row.ServerPort, row.LeaderPort, row.ClientPort}, fits) {
+	if len(r.Ports) > 0 && !slices.EqualFunc(r.Ports, []uint16{row.ElectionPort, row.LeaderPort, row.ClientPort}, fits) {
 		return false
 	}
 	return r.Host == "" || r.Host == row.Host

@@ -12,9 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// original is a ZooKeeper ensemble that the cluster copies. It has ended, and its clients move to the
+// sourceEnsemble is a ZooKeeper ensemble that the cluster copies. It has ended, and its clients move to the
 // cluster with their sessions.
-type original struct {
+type sourceEnsemble struct {
 	tree     *tree.Tree          // the ensemble's tree after its last transaction
 	sessions []byte              // MirrorSession records
 	nodes    []byte              // a snapshot: MirrorNode records
@@ -31,11 +31,11 @@ type loggedTransaction struct {
 // originalEpoch is above all epochs that the cluster can reach in a run.
 const originalEpoch = 1_000_000
 
-// newOriginal returns an ensemble with a session for each client.
-func newOriginal(r *rand.Rand, clients int) *original {
-	o := &original{tree: tree.New(), copied: int64(zxid.New(originalEpoch, 7))}
+// newSourceEnsemble returns an ensemble with a session for each client.
+func newSourceEnsemble(r *rand.Rand, clients int) *sourceEnsemble {
+	o := &sourceEnsemble{tree: tree.New(), copied: int64(zxid.New(originalEpoch, 7))}
 	for n := range clients {
-		id := originalSession(n)
+		id := sourceSessionID(n)
 		o.sessions = (&wire.MirrorSession{ID: id, TimeoutMs: sessionTimeoutMs, Password: zookeeper.SessionPassword(id)}).
 			Append(o.sessions)
 		o.nodes = (&wire.MirrorNode{
@@ -56,7 +56,7 @@ func newOriginal(r *rand.Rand, clients int) *original {
 		if i == 20 { // another leader
 			o.last = int64(zxid.New(originalEpoch+1, 1))
 		}
-		entry := zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Session: originalSession(0), Zxid: o.last}, o.change(i, r))
+		entry := zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Session: sourceSessionID(0), Zxid: o.last}, o.randomChange(i, r))
 		o.log = append(o.log, loggedTransaction{o.last, entry})
 		o.apply(&wire.MirrorRequest{Step: wire.MirrorTransactions, Entries: wire.AppendBuffer(nil, entry)})
 	}
@@ -66,14 +66,14 @@ func newOriginal(r *rand.Rand, clients int) *original {
 // originalServer is the server number of the original ensemble. ZooKeeper puts it into the top byte of its session ids.
 const originalServer = 1
 
-// originalSession returns the id of the session that client n has on the original ensemble.
-func originalSession(n int) uint64 { return originalServer<<56 | uint64(n+1) }
+// sourceSessionID returns the id of the session that client n has on the original ensemble.
+func sourceSessionID(n int) uint64 { return originalServer<<56 | uint64(n+1) }
 
 // ephemeralOf returns the path of the ephemeral znode that client n has on the original ensemble.
 func ephemeralOf(n int) string { return fmt.Sprintf("/moves-%d", n) }
 
 // apply applies one step of the copy to the original's own tree, and returns its zxid.
-func (o *original) apply(req *wire.MirrorRequest) int64 {
+func (o *sourceEnsemble) apply(req *wire.MirrorRequest) int64 {
 	var res tree.Result
 	z := o.tree.LastApplied() + 1
 	o.tree.Apply(z, &tree.Transaction{
@@ -81,12 +81,12 @@ func (o *original) apply(req *wire.MirrorRequest) int64 {
 		Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
 		Body:       req.Append(nil),
 	}, nil, nil, &res)
-	invariant.Hold(!res.Failed(), "sim: step %d of the original: %v", req.Step, res.Err)
+	invariant.Assert(!res.Failed(), "sim: step %d of the original: %v", req.Step, res.Err)
 	return int64(z)
 }
 
-// change returns a random change below /original.
-func (o *original) change(i int, r *rand.Rand) []zookeeper.Change {
+// randomChange returns a random change below /original.
+func (o *sourceEnsemble) randomChange(i int, r *rand.Rand) []zookeeper.Change {
 	c := zookeeper.Change{Path: fmt.Appendf(nil, "/original/%d", r.IntN(5)), Data: fmt.Append(nil, i), ACL: openACL}
 	var node *wire.MirrorNode
 	for n := range o.tree.MirrorNodes {
@@ -111,11 +111,11 @@ func (o *original) change(i int, r *rand.Rand) []zookeeper.Change {
 }
 
 // matchesTree reports whether a tree has the original's znodes, with all their fields.
-func (o *original) matchesTree(t *tree.Tree) bool {
-	return bytes.Equal(originalNodes(o.tree), originalNodes(t))
+func (o *sourceEnsemble) matchesTree(t *tree.Tree) bool {
+	return bytes.Equal(encodeSourceZnodes(o.tree), encodeSourceZnodes(t))
 }
 
-func originalNodes(t *tree.Tree) (all []byte) {
+func encodeSourceZnodes(t *tree.Tree) (all []byte) {
 	for n := range t.MirrorNodes {
 		if bytes.HasPrefix(n.Path, []byte("/original")) {
 			all = n.Append(all)

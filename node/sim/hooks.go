@@ -16,15 +16,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Ready implements engine.Observer. A server observes its own engine on behalf of the checker.
+// Ready implements engine.Hooks. A server observes its own engine on behalf of the checker.
 
 func (s *server) Ready(rd *replica.Ready) {
 	s.w.check.checkPersistOps(s, rd.Persist)
 	for i := range rd.Events {
-		s.w.check.noteEvent(s, &rd.Events[i])
+		s.w.check.checkEvent(s, &rd.Events[i])
 	}
 	s.w.check.noteCommit(s)
-	s.w.check.noteBarriers(s, rd.Send)
+	s.w.check.interruptOnBarrier(s, rd.Send)
 	if len(rd.SendSnapshot) > 0 {
 		s.w.check.snapshotSentAt = s.w.sched.now
 	}
@@ -45,7 +45,7 @@ func (s *server) Installed() { s.w.check.checkInstalled(s) }
 
 func (s *server) RoundEnded() { s.w.check.checkStep(s) }
 
-// SnapshotWritten implements engine.Observer. It reads the snapshot back, which must be exactly the
+// SnapshotWritten implements engine.Hooks. It reads the snapshot back, which must be exactly the
 // state as of its record (rule exact-snapshots).
 func (s *server) SnapshotWritten(z zxid.Zxid, digest uint64) {
 	ch := s.w.check
@@ -91,8 +91,8 @@ type recordingClients struct {
 	s *server
 }
 
-func (h recordingClients) Sweep(every time.Duration) []uint64 {
-	sessions := h.Service.Sweep(every)
+func (h recordingClients) SweepTimeouts(every time.Duration) []uint64 {
+	sessions := h.Service.SweepTimeouts(every)
 	for _, id := range sessions {
 		h.s.touchedAt[id] = h.s.w.sched.now
 		if h.s.core().Role() == zab.Leading {
@@ -105,8 +105,8 @@ func (h recordingClients) Sweep(every time.Duration) []uint64 {
 	return sessions
 }
 
-func (h recordingClients) EndLeases(interval time.Duration) {
-	h.Service.EndLeases(interval)
+func (h recordingClients) DisconnectExpiringLeases(interval time.Duration) {
+	h.Service.DisconnectExpiringLeases(interval)
 	h.s.w.check.checkLeases(h.s)
 }
 
@@ -123,13 +123,13 @@ func (h recordingClients) Reply(request uint64, z zxid.Zxid, txn *tree.Transacti
 	h.Service.Reply(request, z, txn, res)
 }
 
-func (h recordingClients) Written(txn *tree.Transaction, res *tree.Result) {
+func (h recordingClients) OnWriteApplied(txn *tree.Transaction, res *tree.Result) {
 	// Copies of servers are ignored, because they can commit records that the original cluster drops.
 	if !h.s.isCopy {
-		h.s.w.changes.note(h.s.state.Current().Zxid, txn)
+		h.s.w.changes.addTransaction(h.s.state.Current().Zxid, txn)
 	}
 	h.s.w.check.noteWrite(h.s, txn, res)
-	h.Service.Written(txn, res)
+	h.Service.OnWriteApplied(txn, res)
 }
 
 // checkExpired checks that a leader does not expire a session that was reported as alive a moment ago,

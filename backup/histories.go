@@ -197,11 +197,12 @@ func (e *HistoriesError) Summary() string {
 }
 
 func (e *HistoriesError) Error() string {
-	text := e.Summary() + "; name the last backup of one of them:\n"
+	var text strings.Builder
+	text.WriteString(e.Summary() + "; name the last backup of one of them:\n")
 	for _, backup := range e.Last {
-		text += fmt.Sprintf("  %s    # %s\n", remedy.Quote(backup.Address), backup.DescribeEnd())
+		fmt.Fprintf(&text, "  %s    # %s\n", remedy.Quote(backup.Address), backup.DescribeEnd())
 	}
-	return text + e.Advice
+	return text.String() + e.Advice
 }
 
 // DescribeEnd says where a backup ends.

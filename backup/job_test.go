@@ -14,8 +14,8 @@ import (
 // stopDuringBackup stops a repeating backup while it works, and lets that work end with result.
 func stopDuringBackup(t *testing.T, continuous bool, result error) (log string, err error) {
 	var stderr strings.Builder
-	m := maker{continuous: continuous}
-	m.Report = func(text string) { stderr.WriteString(text) }
+	m := maker{continuous: continuous,
+		Report: func(text string) { stderr.WriteString(text) }}
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	err = m.repeat(ctx, time.Hour, func(context.Context) error {

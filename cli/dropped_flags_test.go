@@ -33,7 +33,7 @@ func allCommands(c *cobra.Command) []*cobra.Command {
 // parseOnly parses a command line, and calls 'check' in the place of its command.
 func parseOnly(words []string, check func(*cluster.Environment, *cobra.Command, []string) error) (warnings string, _ error) {
 	var stderr strings.Builder
-	env := &cluster.Environment{Streams: console.Streams{Stdout: io.Discard, Stderr: &stderr}, Cluster: new(cluster.Flags)}
+	env := &cluster.Environment{Stdout: io.Discard, Stderr: &stderr, Cluster: new(cluster.Flags)}
 	root := newRootCommand(env)
 	for _, c := range allCommands(root) {
 		c.Args = cobra.ArbitraryArgs

@@ -53,7 +53,7 @@ func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	usershell.EnableEscapes(stderr)
 	output := console.NewOutput(stdout)
 	env := &cluster.Environment{
-		Streams: console.Streams{Stdin: stdin, Stdout: output, Stderr: stderr}, Cluster: &cluster.Flags{}}
+		Stdin: stdin, Stdout: output, Stderr: stderr, Cluster: &cluster.Flags{}}
 	root := newRootCommand(env)
 	words := shell.Arguments(root, shell.ZooKeeperFlags(root, args))
 	root.PersistentPreRunE = func(c *cobra.Command, own []string) error {

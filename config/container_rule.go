@@ -67,7 +67,7 @@ type unusedList []unused
 
 // add appends an entry. Its subject is a path, or a variable as in $ZOO_PORT.
 func (list *unusedList) add(kind unusedKind, subject, what, fix string) {
-	*list = append(*list, unused{kind: kind, Problem: Problem{File: subject, What: what, Fix: fix}})
+	*list = append(*list, unused{kind: kind, File: subject, What: what, Fix: fix})
 }
 
 // checkUnused calls the function refuses for everything that layout l leaves unused, and turns each item into an error

@@ -106,7 +106,7 @@ func (ch *containerChoice) unreadZooCfgs(l *layout, inForce settingsInForce) (li
 // unreadProtection returns the entry for a file whose logins or TLS the server would lack.
 func (ch *containerChoice) unreadProtection(file, use string) unused {
 	fix := "to use it, " + use + "; to ignore it, set " + ch.settingToIgnore(file)
-	return unused{kind: unusedProtectionFile, Problem: Problem{File: file, What: protectionIsUnread, Fix: fix}}
+	return unused{kind: unusedProtectionFile, File: file, What: protectionIsUnread, Fix: fix}
 }
 
 // scriptDirectory returns where ZooKeeper's start script looks for its files.

@@ -329,7 +329,7 @@ func (e *javaEnvironment) options(o *shellscript.Outcome) (all []property, evalE
 // optionsOf returns the options in a variable, and in the files that they name.
 func (e *javaEnvironment) optionsOf(o *shellscript.Outcome, name string) (all []property, evalErr *shellscript.Error) {
 	variableError := func(err error) *shellscript.Error {
-		return &shellscript.Error{SourceLine: shellscript.SourceLine{File: "$" + name}, Why: err.Error(), Cause: err}
+		return &shellscript.Error{File: "$" + name, Why: err.Error(), Cause: err}
 	}
 	words := strings.Fields(o.Value(name))
 	if isJVMVariable(name) {

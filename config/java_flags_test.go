@@ -116,10 +116,10 @@ func TestSourcesOfJVMOptions(t *testing.T) {
 		{file: "config.properties", environment: "ZOOBINDIR=/bin;SERVER_JVMFLAGS=§=true", value: "true"},
 		{file: "config.properties", environment: "ZOOBINDIR=/bin;KAFKA_OPTS=§=true", value: "true"},
 	}
-	for _, name := range strings.Fields("JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS JAVA_OPTS SERVER_JVMFLAGS JVMFLAGS ZOOMAIN") {
+	for name := range strings.FieldsSeq("JAVA_TOOL_OPTIONS JDK_JAVA_OPTIONS _JAVA_OPTIONS JAVA_OPTS SERVER_JVMFLAGS JVMFLAGS ZOOMAIN") {
 		ways = append(ways, way{environment: name + "=§=true", value: "true"})
 	}
-	for _, name := range strings.Fields("JAVA_TOOL_OPTIONS KAFKA_HEAP_OPTS KAFKA_JVM_PERFORMANCE_OPTS KAFKA_GC_LOG_OPTS KAFKA_JMX_OPTS " +
+	for name := range strings.FieldsSeq("JAVA_TOOL_OPTIONS KAFKA_HEAP_OPTS KAFKA_JVM_PERFORMANCE_OPTS KAFKA_GC_LOG_OPTS KAFKA_JMX_OPTS " +
 		"KAFKA_LOG4J_OPTS KAFKA_OPTS EXTRA_ARGS") {
 		ways = append(ways, way{file: "zookeeper.properties", environment: name + "=§=true", value: "true"})
 	}

@@ -186,7 +186,7 @@ func apparentOptions(file string, text []byte) (all []property) {
 		if strings.HasPrefix(strings.TrimPrefix(line, "export "), "CLIENT_JVMFLAGS=") {
 			continue
 		}
-		for _, word := range strings.Fields(line) {
+		for word := range strings.FieldsSeq(line) {
 			_, option, found := strings.Cut(word, "-D")
 			if !found {
 				continue

@@ -86,7 +86,7 @@ func (z *zooCfg) applyGroups() {
 			z.problem(p.property, "not a group number", "write group.1 to group.1000")
 			continue
 		}
-		for _, number := range strings.Split(p.value, ":") {
+		for number := range strings.SplitSeq(p.value, ":") {
 			if r := row(number); r != nil {
 				r.Group = int(g)
 			} else {

@@ -22,7 +22,6 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/files/ospath"
 	"github.com/zabkeeper/zabkeeper/node"
-	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/engine"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
@@ -110,18 +109,16 @@ const historyBytes = 8 << 20
 func nodeOptions(disk vfs.FS, dir, address string) node.Options {
 	_, onDisk := disk.(vfs.OS)
 	return node.Options{
-		ID:            1,
-		Members:       []engine.Member{{ID: 1, Voter: true}},
-		DataDir:       dir,
-		FS:            disk,
-		SegmentBytes:  segmentBytes,
-		WatchDisk:     onDisk,
-		ClientAddress: address,
-		Limits: clients.Limits{
-			MinSessionMs: sessionMinMs,
-			MaxSessionMs: sessionMaxMs,
-			HistoryBytes: historyBytes,
-		},
+		ID:              1,
+		Members:         []engine.Member{{ID: 1, Voter: true}},
+		DataDir:         dir,
+		FS:              disk,
+		SegmentBytes:    segmentBytes,
+		WatchDisk:       onDisk,
+		ClientAddress:   address,
+		MinSessionMs:    sessionMinMs,
+		MaxSessionMs:    sessionMaxMs,
+		HistoryBytes:    historyBytes,
 		Reaping:         replica.ReaperOptions{Interval: reapIntervalMs},
 		Settings:        tree.SettingExtendedTypes | tree.SettingEnforceQuota,
 		FourLetterWords: []string{"*"},

@@ -78,7 +78,7 @@ func TestJoinNeedsTheAccessRules(t *testing.T) {
 	same := resolved(settingsWithRules, rulesForA)
 	rules, err := same.Config.AccessRules()
 	require.NoError(t, err)
-	member := &remote.Self{ServerStatus: wire.ServerStatus{Clients: wire.ClientRules{Access: rules.Fingerprint()}}}
+	member := &remote.Self{Clients: wire.ClientRules{Access: rules.Fingerprint()}}
 	assert.NoError(t, checkClientRules(same.Config, member))
 	for _, p := range []*Plan{resolved("", ""), resolved(settingsWithRules, rulesForA+"trial = true")} {
 		if err := checkClientRules(p.Config, member); err == nil || !strings.Contains(err.Error(), "access_file") {

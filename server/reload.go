@@ -77,7 +77,7 @@ func newReloader(p *process, log zerolog.Logger) *reloader {
 		logins:     resolved.Config,
 		logLevel:   p.Config.Log.Level,
 	}
-	r.last.Store(&unappliedChanges{Reload: diagnosis.Reload{SettingAmongUsers: len(p.Config.SASL.MisplacedSettings()) > 0}})
+	r.last.Store(&unappliedChanges{SettingAmongUsers: len(p.Config.SASL.MisplacedSettings()) > 0})
 	r.publishAppliedSettings()
 	return r
 }

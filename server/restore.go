@@ -44,7 +44,7 @@ func resolveToRestore(f Flags) (*Plan, error) {
 	if !f.IDSet {
 		return nil, errors.New("a data directory belongs to one server; name its settings with --config or --zoocfg, or its number with --id")
 	}
-	p := &Plan{input: input{flags: f}, Config: config.Defaults()}
+	p := &Plan{flags: f, Config: config.Defaults()}
 	p.Config.Data = f.Data
 	p.Config.ID = cmp.Or(f.ID, wire.NumberOfZero)
 	return p, makeAbsolute(p.Config)

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -57,8 +58,8 @@ func (t *Tree) deleteRecursive(c *change, req *Step, res *OpResult) wire.ErrorCo
 			nodes = append(nodes, child)
 		}
 	}
-	for i := len(nodes) - 1; i >= 0; i-- {
-		t.remove(c, nodes[i])
+	for _, node := range slices.Backward(nodes) {
+		t.remove(c, node)
 	}
 	c.deleted += len(nodes)
 	res.Count = int32(len(nodes))

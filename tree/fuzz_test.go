@@ -109,7 +109,7 @@ func FuzzRead(f *testing.F) {
 		server := newFixture(t)
 		server.mustCreate("/n", "x", 0)
 		before := server.tree.Digest()
-		for op := wire.OpCode(0); op < 2010; op++ {
+		for op := range wire.OpCode(2010) {
 			n := allocation.Bytes(func() {
 				switch op.Class() {
 				case wire.ClassRead:

@@ -136,7 +136,7 @@ func (t *Tree) lastLeaf() *znode {
 func (t *Tree) adoptSession(id uint64, timeoutMs int32, password [wire.PasswordBytes]byte) *session {
 	s := t.sessions[id]
 	if s == nil {
-		s = &session{Session: Session{ID: id, TimeoutMs: timeoutMs, Password: password}}
+		s = &session{ID: id, TimeoutMs: timeoutMs, Password: password}
 		t.addSession(s)
 		return s
 	}

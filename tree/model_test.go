@@ -47,9 +47,7 @@ func (m *model) children(path string) []string {
 
 func (m *model) clone() map[string]modelNode {
 	c := make(map[string]modelNode, len(m.nodes))
-	for p, n := range m.nodes {
-		c[p] = n
-	}
+	maps.Copy(c, m.nodes)
 	return c
 }
 

@@ -155,12 +155,11 @@ func (rs *restorer) readSession(b []byte) bool {
 	if len(b) != sessionBytes {
 		return false
 	}
-	s := &session{Session: Session{
+	s := &session{
 		ID:        binary.LittleEndian.Uint64(b),
 		TimeoutMs: int32(binary.LittleEndian.Uint32(b[8:])),
 		Owner:     zxid.ServerID(binary.LittleEndian.Uint32(b[12:])),
-		Nonce:     binary.LittleEndian.Uint64(b[16:]),
-	}}
+		Nonce:     binary.LittleEndian.Uint64(b[16:])}
 	copy(s.Password[:], b[24:])
 	if s.ID == 0 || rs.t.sessions[s.ID] != nil {
 		return false

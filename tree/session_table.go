@@ -209,13 +209,12 @@ func (t *Tree) createSession(c *change, body []byte, res *Result) wire.ErrorCode
 	if !ok || id == 0 || t.sessions[id] != nil {
 		return wire.ErrMarshalling
 	}
-	s := &session{Session: Session{
+	s := &session{
 		ID:        id,
 		TimeoutMs: decoded.timeoutMs,
 		Owner:     c.origin,
 		Nonce:     decoded.nonce,
-		Password:  decoded.password,
-	}}
+		Password:  decoded.password}
 	s.began = c.zxid
 	t.addSession(s)
 	res.Session = s.Session

@@ -113,7 +113,7 @@ func TestSessionOrderAgainstSortedSlice(t *testing.T) {
 	live := map[uint64]*session{}
 	for i := range 40_000 { // only a few remain in the end
 		if id := r.Uint64N(8000) + 1; live[id] == nil && i < 12_000 {
-			live[id] = &session{Session: Session{ID: id}}
+			live[id] = &session{ID: id}
 			order.insert(live[id])
 		} else if live[id] != nil {
 			order.remove(live[id])

@@ -139,7 +139,7 @@ func (a ACLs) Len() int {
 func (a ACLs) All(yield func(ACLEntry) bool) {
 	r := NewReader(a.raw)
 	n := r.Int()
-	for i := int32(0); i < n; i++ {
+	for range n {
 		if e := r.aclEntry(); !yield(e) {
 			return
 		}

@@ -20,7 +20,7 @@ import (
 
 // optionsFor returns the options of an environment that has only these variables, each as NAME=VALUE without ZABKEEPER_.
 func optionsFor(t *testing.T, variables ...string) (client.Options, error) {
-	for _, name := range strings.Fields("SERVERS AUTH CA CERT KEY CA_PASSWORD CERT_PASSWORD") {
+	for name := range strings.FieldsSeq("SERVERS AUTH CA CERT KEY CA_PASSWORD CERT_PASSWORD") {
 		t.Setenv("ZABKEEPER_"+name, "")
 	}
 	for _, variable := range variables {

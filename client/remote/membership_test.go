@@ -23,8 +23,8 @@ func TestNewMemberWithoutAnAddress(t *testing.T) {
 		{"127.0.0.1", "0.0.0.0", "localhost:3", "server.4=localhost:1:2:participant;localhost:3"},
 		{"a", "e", "localhost:3", "server.4=e:1:2:participant;e:3"},
 	} {
-		at, err := memberLine(&Self{Address: c.asked, ServerStatus: wire.ServerStatus{
-			Row: "server.4=" + c.own + ":1:2;" + c.own + ":3", Members: []string{"server.1=" + c.member + ":4:5;6"}}})
+		at, err := memberLine(&Self{Address: c.asked,
+			Row: "server.4=" + c.own + ":1:2;" + c.own + ":3", Members: []string{"server.1=" + c.member + ":4:5;6"}})
 		got := at.Line()
 		if err != nil {
 			got = err.Error()

@@ -7,19 +7,19 @@ import (
 )
 
 func TestCopyHasNoAddressOfItsOriginal(t *testing.T) {
-	self := Self{Address: "copy1:2181"}
-	self.Number = 1
-	self.Members = []string{
-		"server.1=live1:2888:3888:participant;2181",
-		"server.2=live2:2888:3888:participant;live2:2182",
-		"server.3=live3:2888:3888:observer;2181",
-		"server.4=live4:2888:3888:participant;2181",
-	}
-	self.Elsewhere = []string{
-		"server.1=0.0.0.0:2888:3888:participant;2181",
-		"server.2=live2:2889:3889:participant",
-		"server.3=copy3:2888:3888:participant;2190",
-	}
+	self := Self{Address: "copy1:2181",
+		Number: 1,
+		Members: []string{
+			"server.1=live1:2888:3888:participant;2181",
+			"server.2=live2:2888:3888:participant;live2:2182",
+			"server.3=live3:2888:3888:observer;2181",
+			"server.4=live4:2888:3888:participant;2181",
+		},
+		Elsewhere: []string{
+			"server.1=0.0.0.0:2888:3888:participant;2181",
+			"server.2=live2:2889:3889:participant",
+			"server.3=copy3:2888:3888:participant;2190",
+		}}
 	members := self.Ensemble()
 	var addresses []string
 	for _, m := range members {

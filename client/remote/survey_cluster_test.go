@@ -53,7 +53,7 @@ func TestStatusKeepsAnotherServerApartFromTheTable(t *testing.T) {
 }
 
 func TestFollowersAreBelievedAboutALeaderThatHangsUp(t *testing.T) {
-	follower := diagnosis.Server{ID: 1, Role: role.Follower, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Leader: 2}}}
+	follower := diagnosis.Server{ID: 1, Role: role.Follower, Self: &diagnosis.Self{Leader: 2}}
 	for cause, want := range map[error]string{
 		errHungUp:            "server 2 leads, but cannot be reached from here",
 		syscall.ECONNREFUSED: "no server leads",

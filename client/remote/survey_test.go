@@ -16,7 +16,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/internal/testkit/allocation"
-	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // FuzzSrvr parses arbitrary answers to srvr.
@@ -98,8 +97,8 @@ func TestLeaderNamesTheMembers(t *testing.T) {
 		"server.3=127.0.0.1:13:23:participant;127.0.0.1:3",
 	}
 	servers := []diagnosis.Server{
-		{ID: 1, Role: diagnosis.NotServing, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Members: members}}},
-		{ID: 2, Role: role.Leader, Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Members: members[:2]}}},
+		{ID: 1, Role: diagnosis.NotServing, Self: &diagnosis.Self{Members: members}},
+		{ID: 2, Role: role.Leader, Self: &diagnosis.Self{Members: members[:2]}},
 	}
 	if got := contactOf(servers).Ensemble(); len(got) != 2 {
 		t.Errorf("with a leader: got %v", got)

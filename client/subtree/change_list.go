@@ -105,7 +105,7 @@ func (l *changeList) forEach(fn func(*Change) error) error {
 
 func (l *changeList) decode(record []byte) *Change {
 	r := wire.NewReader(record)
-	n := &input{Node: Node{Path: string(r.Buffer())}}
+	n := &input{Path: string(r.Buffer())}
 	n.line = int(r.Long())
 	n.announced = r.Bool()
 	n.acl = l.acls[r.Int()]

@@ -123,7 +123,7 @@ func readExported(ctx context.Context, zk *client.Client, root, path string, wit
 	if err != nil {
 		return nil, err
 	}
-	n := &exported{Node: Node{Path: path}, ephemeral: z.Mode == client.ModeEphemeral, acl: z.ACL, stat: z.Stat, mode: z.Mode}
+	n := &exported{Path: path, ephemeral: z.Mode == client.ModeEphemeral, acl: z.ACL, stat: z.Stat, mode: z.Mode}
 	switch {
 	case z.Data == nil:
 	case utf8.Valid(z.Data):

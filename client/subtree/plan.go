@@ -210,7 +210,7 @@ func (p *planner) inspectExisting(n *input, found *existing, isUpdated bool) {
 	switch {
 	case n.acl == nil, fulfills(found.acl, n.acl):
 	case len(found.acl) > len(n.acl) && found.acl[len(found.acl)-1].Perms == defaultacl.TemporaryPerms:
-		p.leftovers = append(p.leftovers, leftover{&input{Node: Node{Path: n.Path}, acl: n.acl}, found.acl})
+		p.leftovers = append(p.leftovers, leftover{&input{Path: n.Path, acl: n.acl}, found.acl})
 	default:
 		p.otherACLs.Add(found.Path)
 	}
@@ -240,7 +240,7 @@ func (p *planner) addCreate(ctx context.Context, n *input) (err error) {
 	known := len(p.changes.acls)
 	p.outline.addCreate(n.Path, p.changes.number(c.acl))
 	if len(p.changes.acls) > known {
-		p.firstByACL = append(p.firstByACL, newCreate(p.Root, &input{Node: Node{Path: n.Path}, line: n.line, acl: n.acl}))
+		p.firstByACL = append(p.firstByACL, newCreate(p.Root, &input{Path: n.Path, line: n.line, acl: n.acl}))
 	}
 	return p.add(c)
 }

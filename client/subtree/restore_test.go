@@ -180,7 +180,7 @@ func TestRestoreSkipsOnlyWhatAStatProvesUnchanged(t *testing.T) {
 		change(&n)
 		nodes = append(nodes, n)
 	}
-	for _, name := range strings.Fields("unread acl other-acl rolled-back inner/extra emptied") {
+	for name := range strings.FieldsSeq("unread acl other-acl rolled-back inner/extra emptied") {
 		f.create("/app/"+name, "new", client.ModePersistent)
 	}
 	for _, name := range []string{"acl", "other-acl"} {

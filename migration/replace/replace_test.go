@@ -28,7 +28,7 @@ func stoppedZooKeeper(t *testing.T, fsys vfs.FS, version string) *Options {
 	t.Helper()
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(folder(dir), os.DirFS("../../storage/zkfiles/testdata/"+version)))
-	return &Options{DataDirs: DataDirs{Data: dir}, Log: zerolog.Nop(),
+	return &Options{Data: dir, Log: zerolog.Nop(),
 		Disk:   disk.Options{FS: fsys, Dir: dir, Server: 1, SegmentBytes: segmentBytes, SnapshotsKept: 3},
 		Member: zab.Member{ID: 1, Voter: true, Vote: quorum.Vote{Weight: 1}}}
 }

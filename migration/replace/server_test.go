@@ -31,7 +31,7 @@ import (
 // idleStandIn returns a stand-in that replaces server 2 of three. Its loop does not run, so the test has to run its events.
 func idleStandIn(t *testing.T) *server {
 	t.Helper()
-	srv := &server{Options: &Options{DataDirs: DataDirs{Data: t.TempDir()}, Log: zerolog.Nop()}, ensemble: &Ensemble{Tick: time.Second},
+	srv := &server{Options: &Options{Data: t.TempDir(), Log: zerolog.Nop()}, ensemble: &Ensemble{Tick: time.Second},
 		began: time.Now()}
 	srv.Disk.Server = standInID
 	for n := range 3 {

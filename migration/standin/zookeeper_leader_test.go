@@ -19,7 +19,7 @@ func (z *fakeZooKeeper) lead() {
 }
 
 func (k *conn) sendToFollower(kind PacketKind, at zxid.Zxid, data []byte) {
-	k.down = append(k.down, packet{Packet: Packet{Kind: kind, Zxid: int64(at), Data: data}})
+	k.down = append(k.down, packet{Kind: kind, Zxid: int64(at), Data: data})
 }
 
 // serve handles a follower's packet, like ZooKeeper's LearnerHandler.

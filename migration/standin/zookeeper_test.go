@@ -214,7 +214,7 @@ func (z *fakeZooKeeper) tick() {
 }
 
 func (z *fakeZooKeeper) send(kind PacketKind, at zxid.Zxid, data []byte) {
-	z.conn.up = append(z.conn.up, packet{Packet: Packet{Kind: kind, Zxid: int64(at), Data: data}})
+	z.conn.up = append(z.conn.up, packet{Kind: kind, Zxid: int64(at), Data: data})
 }
 
 // receive handles a leader's packet, like ZooKeeper's Learner.

@@ -54,7 +54,7 @@ func newSharedServer(t *testing.T, change ...func(*Options)) *sharedServer {
 func ruleFor(path string, users ...string) access.Rule {
 	rule := access.Rule{Path: path}
 	for _, user := range users {
-		rule.Write = append(rule.Write, access.Member{Identity: access.Identity{Scheme: "sasl", ID: user}})
+		rule.Write = append(rule.Write, access.Member{Scheme: "sasl", ID: user})
 	}
 	return rule
 }

@@ -39,8 +39,8 @@ func newServer(t testing.TB, change ...func(*Options)) *server {
 	providers, err := auth.New(auth.Options{})
 	require.NoError(t, err)
 	o := Options{Server: 1, IDs: LocalSessionIDBase(1, [16]byte{1}, 1), Auth: providers, Files: noFiles{},
-		Limits: Limits{MinSessionMs: 1000, MaxSessionMs: 60_000, HandshakeTimeout: 10 * time.Second,
-			FrameBytesMax: wire.FrameBytesMax, OutstandingMax: 20_000, RequestsPerClient: 8192}}
+		MinSessionMs: 1000, MaxSessionMs: 60_000, HandshakeTimeout: 10 * time.Second,
+		FrameBytesMax: wire.FrameBytesMax, OutstandingMax: 20_000, RequestsPerClient: 8192}
 	for _, f := range change {
 		f(&o)
 	}

@@ -3,6 +3,7 @@ package peer
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/clock"
 	"github.com/zabkeeper/zabkeeper/internal/invariant"
@@ -246,8 +247,8 @@ func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elemen
 func (d *decoder) message(from zxid.ServerID, m *zab.Message, n int) {
 	format := layoutOf(m.Kind)
 	// Drop the optional fields at the end that the sender, an earlier release, has left out.
-	for last := len(format.fields) - 1; last >= 0; last-- {
-		optional := format.fields[last] >= firstOptional
+	for last, f := range slices.Backward(format.fields) {
+		optional := f >= firstOptional
 		sent := n > headElements+last
 		if !optional || sent {
 			break

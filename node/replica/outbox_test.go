@@ -23,7 +23,7 @@ type testFollower struct {
 }
 
 func newTestFollower(t *testing.T) *testFollower {
-	follower := &testFollower{t: t, loneLeader: loneLeader{Replica: emptyReplica(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true})}}
+	follower := &testFollower{t: t, Replica: emptyReplica(zab.DefaultCounterLimit, zab.Member{ID: 1, Voter: true}, zab.Member{ID: 2, Voter: true})}
 	follower.SetWaiters(follower)
 	follower.Tick(1000, 1000)
 	follower.core.Follow(2)

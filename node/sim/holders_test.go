@@ -108,7 +108,7 @@ const holderStep = 10 * time.Millisecond
 
 func runHolders(t *testing.T, seed uint64, sum *tally) {
 	w := newHoldersWorld(seed)
-	h := &holders{gateway: gateway{w: w}, contest: contests[seed%uint64(len(contests))], sum: sum}
+	h := &holders{w: w, contest: contests[seed%uint64(len(contests))], sum: sum}
 	hasSidecars := w.params.sidecars.resultBytes > 0
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup

@@ -68,7 +68,7 @@ func (t tenants) authOptions() auth.Options {
 	var rules []access.Rule
 	for _, team := range teams {
 		passwords[team] = credentialsOf(team).Password
-		owner := access.Member{Identity: access.Identity{Scheme: "sasl", ID: team}}
+		owner := access.Member{Scheme: "sasl", ID: team}
 		rules = append(rules, access.Rule{Path: areas + team, Write: []access.Member{owner}, Trial: t.dryRun})
 	}
 	everyone, _ := access.ParseMember("ip:" + clientAddress) // it is valid

@@ -65,10 +65,10 @@ func withoutZnodes(v diagnosis.Verdict) diagnosis.Verdict {
 }
 
 func describeServer(d *diagnosis.Server) server {
-	s := server{Address: d.Address, Role: d.Role, Release: d.Release(), Znodes: d.Znodes}
-	s.Mode = string(d.Role)
-	s.Zxid = d.Zxid
-	s.Epoch = uint32(d.Epoch())
+	s := server{Address: d.Address, Role: d.Role, Release: d.Release(), Znodes: d.Znodes,
+		Mode:  string(d.Role),
+		Zxid:  d.Zxid,
+		Epoch: uint32(d.Epoch())}
 	if d.Self != nil {
 		s.ServerStatus = d.Self.ServerStatus
 		s.Figures = d.Self.Figures

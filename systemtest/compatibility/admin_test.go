@@ -124,7 +124,7 @@ func TestAdminServer(t *testing.T) {
 	}
 	// Zabbix's template "Zookeeper by HTTP" reads these values of monitor.
 	values, reference := ask(t, own.port, "monitor"), ask(t, theirs.port, "monitor")
-	for _, name := range strings.Fields(zabbixNames) {
+	for name := range strings.FieldsSeq(zabbixNames) {
 		if shape(values[name]) != shape(reference[name]) {
 			t.Errorf("monitor: %s is %v, ZooKeeper has %v", name, values[name], reference[name])
 		}

@@ -50,7 +50,7 @@ func TestAuditLog(t *testing.T) {
 	})
 	for i, line := range want {
 		_, fields, _ := strings.Cut(got[i], "AuditLogger: ")
-		for _, f := range strings.Split(fields, "\t") {
+		for f := range strings.SplitSeq(fields, "\t") {
 			if id, ok := strings.CutPrefix(f, "session="); ok {
 				fields = strings.Replace(fields, id, "S", 1)
 			}

@@ -119,10 +119,10 @@ func TestPrometheus(t *testing.T) {
 			prometheus.eventually(strings.NewReplacer("$job", "zabkeeper", "$__rate_interval", "1m").Replace(target.Expr))
 		}
 	}
-	for _, name := range strings.Fields(metricsOfZooKeeper39) {
+	for name := range strings.FieldsSeq(metricsOfZooKeeper39) {
 		prometheus.eventually(name)
 	}
-	for _, name := range strings.Fields(countersOfZooKeeper310) {
+	for name := range strings.FieldsSeq(countersOfZooKeeper310) {
 		prometheus.eventually(name + "_total")
 	}
 	prometheus.eventually(`state_bytes{key="tree"} < state_bytes_max and growth_refused_total == 0`)

@@ -263,7 +263,7 @@ func tryDeletionOnPage(t *trial) bool {
 
 func TestTemporaryLoginIsRefused(t *testing.T) {
 	c := processes.NewWith(t, 1, "digest_enabled = false\n")
-	tr := &trial{T: t, condition: condition{anonymous: true}, address: c.Servers[0].Client}
+	tr := &trial{T: t, anonymous: true, address: c.Servers[0].Client}
 	o := tr.run(`{"path":"/","acl":["world:anyone:r"]} {"path":"/child","acl":["world:anyone:r"]}`, "import", tr.at("/copy"))
 	assert.Equal(t, 1, o.status)
 	assert.Regexp(t, "did not accept a temporary one.*--auth", o.stderr)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
@@ -95,15 +96,16 @@ func (e *ensemble) makeCertificates() error {
 // tlsLines returns the lines of a zoo.cfg that encrypt a port for clients, and all connections between servers. They
 // name the version and the cipher, because the peers have different defaults. The plain port stays open for probes.
 func (e *ensemble) tlsLines(port int) string {
-	text := fmt.Sprintf("secureClientPort=%d\nsecureClientPortAddress=%s\nsslQuorum=true\n", port, loopback)
-	text += "serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n" // ZooKeeper's default has no TLS
+	var text strings.Builder
+	fmt.Fprintf(&text, "secureClientPort=%d\nsecureClientPortAddress=%s\nsslQuorum=true\n", port, loopback)
+	text.WriteString("serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory\n") // ZooKeeper's default has no TLS
 	for _, prefix := range []string{"ssl.", "ssl.quorum."} {
-		text += prefix + "keyStore.location=" + filepath.Join(e.dir, certificateFileName) + "\n"
-		text += prefix + "trustStore.location=" + filepath.Join(e.dir, certificates.AuthorityFile) + "\n"
-		text += prefix + "protocol=TLSv1.3\n"
-		text += prefix + "ciphersuites=TLS_AES_128_GCM_SHA256\n"
+		text.WriteString(prefix + "keyStore.location=" + filepath.Join(e.dir, certificateFileName) + "\n")
+		text.WriteString(prefix + "trustStore.location=" + filepath.Join(e.dir, certificates.AuthorityFile) + "\n")
+		text.WriteString(prefix + "protocol=TLSv1.3\n")
+		text.WriteString(prefix + "ciphersuites=TLS_AES_128_GCM_SHA256\n")
 	}
-	return text
+	return text.String()
 }
 
 // tlsFlags returns the flags with which the load generator connects to an encrypted ensemble.

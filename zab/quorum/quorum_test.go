@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -81,12 +82,7 @@ func TestVotes(t *testing.T) {
 		{centres, []int{0, 1, 2, 3, 6}, false},
 	} {
 		has := func(i int) bool {
-			for _, h := range c.has {
-				if h == i {
-					return true
-				}
-			}
-			return false
+			return slices.Contains(c.has, i)
 		}
 		if got := quorate(c.list, has); got != c.want {
 			t.Errorf("servers %v of %v: got %v", c.has, c.list, got)

@@ -77,8 +77,8 @@ func (w *simulation) randomEvent() {
 func (w *simulation) hangUp(s *Server) {
 	for i := range w.clients {
 		c := &w.clients[i]
-		for j := len(c.open) - 1; j >= 0; j-- {
-			if c.open[j] == s.ID {
+		for j, v := range slices.Backward(c.open) {
+			if v == s.ID {
 				w.close(c, j)
 			}
 		}

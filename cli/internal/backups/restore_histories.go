@@ -18,11 +18,12 @@ func (r *restorer) offerHistories(err error) error {
 	if !ok {
 		return err
 	}
-	text := "nothing was restored: " + several.Summary() + "; name the last backup of one of them:\n"
+	var text strings.Builder
+	text.WriteString("nothing was restored: " + several.Summary() + "; name the last backup of one of them:\n")
 	for _, last := range several.Last {
-		text += fmt.Sprintf("  %s    # %s\n", r.commandFor(last.Address), last.DescribeEnd())
+		fmt.Fprintf(&text, "  %s    # %s\n", r.commandFor(last.Address), last.DescribeEnd())
 	}
-	return errors.New(text + several.Advice)
+	return errors.New(text.String() + several.Advice)
 }
 
 // restoreCommand returns the command that restores a source with these flags.

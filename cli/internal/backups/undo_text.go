@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/backup"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
@@ -23,28 +24,29 @@ func (u *undoer) say(text string, value map[string]any) {
 
 // printChange prints who made the change, and what of it stays.
 func (u *undoer) printChange(c *backup.Change, command string) {
-	text := c.Describe(u.show)
+	var text strings.Builder
+	text.WriteString(c.Describe(u.show))
 	ephemerals, elsewhere := []string{}, []string{}
 	for _, path := range c.Ephemerals {
 		ephemerals = append(ephemerals, u.chroot.Strip(path))
-		text += "\ncannot come back, because it is ephemeral: " + u.show(path)
+		text.WriteString("\ncannot come back, because it is ephemeral: " + u.show(path))
 	}
 	if c.MayBeOlder {
-		text += "\ncannot come back: what this session may have deleted before the log begins"
+		text.WriteString("\ncannot come back: what this session may have deleted before the log begins")
 	}
 	if c.Break != nil {
-		text += "\nnot undone: what this session has deleted before " + c.Break.Zxid.String()
+		text.WriteString("\nnot undone: what this session has deleted before " + c.Break.Zxid.String())
 	}
 	for _, path := range c.Elsewhere {
 		if u.chroot.Has(path) {
 			elsewhere = append(elsewhere, u.chroot.Strip(path))
-			text += "\nalso changed, and not undone: " + u.show(path)
+			text.WriteString("\nalso changed, and not undone: " + u.show(path))
 		}
 	}
 	if c.ElsewhereHasMore {
-		text += "\nalso changed, and not undone: further paths"
+		text.WriteString("\nalso changed, and not undone: further paths")
 	}
-	u.say(text, map[string]any{
+	u.say(text.String(), map[string]any{
 		"op":         c.First.Op.String(),
 		"zxid":       c.First.Zxid.String(),
 		"time":       c.First.At.UnixMilli(),

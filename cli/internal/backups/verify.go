@@ -83,16 +83,16 @@ func (v *verifier) printText(found *copies.Verification, answers []answer) error
 	if !isQuiet {
 		_, _ = fmt.Fprint(v.env.Stderr, factsOf(found))
 	}
-	var text string
+	var text strings.Builder
 	for _, a := range answers {
-		text += a.String() + "\n"
+		text.WriteString(a.String() + "\n")
 	}
 	// This line comes last, because scripts take the last line of both outputs, or stop reading at "OK".
 	if found.Err == nil {
-		text += fmt.Sprintf("OK: %d nodes and %d sessions, up to %s of %s, digest %016x\n",
+		fmt.Fprintf(&text, "OK: %d nodes and %d sessions, up to %s of %s, digest %016x\n",
 			found.Nodes, found.Sessions, found.Zxid, backup.FormatTime(found.At), found.Digest)
 	}
-	_, err := fmt.Fprint(v.env.Stdout, text)
+	_, err := fmt.Fprint(v.env.Stdout, text.String())
 	return err
 }
 

@@ -45,7 +45,7 @@ func TestOwnServer(t *testing.T) {
 			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		}
 		var listening []netip.Addr
-		for _, a := range strings.Fields(c.listening) {
+		for a := range strings.FieldsSeq(c.listening) {
 			listening = append(listening, netip.MustParseAddr(a))
 		}
 		if got := chooseOwnServer(filepath.Join(dir, "server.toml"), listening); got.address != c.want || (got.tls != nil) != c.tls {

@@ -154,12 +154,11 @@ func readParticipants(ctx context.Context, c *client.Client, dir string) ([]part
 			return nil
 		}
 		// Not every library stores a name in the znode.
-		read[i] = &participant{Name: cmp.Or(string(name), path.Base(znodes[i])), IsFirst: i < len(holders), details: details{
+		read[i] = &participant{Name: cmp.Or(string(name), path.Base(znodes[i])), IsFirst: i < len(holders),
 			Session: fmt.Sprintf("0x%x", uint64(stat.EphemeralOwner)),
 			Joined:  time.UnixMilli(stat.Ctime).Format(wording.WholeTime),
 			znode:   znodes[i],
-			owner:   uint64(stat.EphemeralOwner),
-		}}
+			owner:   uint64(stat.EphemeralOwner)}
 		return err
 	})
 	var present []participant

@@ -47,7 +47,7 @@ type importer struct {
 }
 
 func newImportCommand(env *cluster.Environment) *cobra.Command {
-	im := &importer{Import: subtree.Import{Root: "/", InheritACLs: true, Strict: true}, env: env}
+	im := &importer{Root: "/", InheritACLs: true, Strict: true, env: env}
 	im.Counters.ExtraSteps = extraCounterSteps
 	var from migration.Files
 	var sourceLogins []string

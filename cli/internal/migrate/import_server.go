@@ -24,7 +24,7 @@ type serverImport struct {
 }
 
 func (im serverImport) run(c *cobra.Command, args []string) error {
-	for _, flag := range strings.Fields("logs incomplete " + exportFlags) {
+	for flag := range strings.FieldsSeq("logs incomplete " + exportFlags) {
 		if c.Flags().Changed(flag) {
 			return fmt.Errorf("--%s does not apply to an import from a running server; remove it", flag)
 		}

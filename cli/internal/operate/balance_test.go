@@ -11,13 +11,12 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/balancer"
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
-	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 )
 
 func TestEachFlagOfBalanceSetsItsOption(t *testing.T) {
 	nodes := filepath.Join(t.TempDir(), "nodes.txt")
 	require.NoError(t, os.WriteFile(nodes, []byte("1 127.0.0.1 1 2 3\n"), 0o600))
-	env := &cluster.Environment{Streams: console.Streams{Stderr: io.Discard}, Cluster: new(cluster.Flags)}
+	env := &cluster.Environment{Stderr: io.Discard, Cluster: new(cluster.Flags)}
 	for flags, want := range map[balanceFlags]balancer.Options{
 		{keep: true}:     {KeepConnections: true},
 		{pipeline: true}: {PipelineWrites: true},

@@ -20,7 +20,7 @@ func TestHistoryMarksStepsThatChangedNothing(t *testing.T) {
 		Session: "0x1",
 		Ops: []backup.HistoryStep{
 			{Op: "tryRemove", HistoryDetails: skipped},
-			{Op: "tryRemove", HistoryDetails: backup.HistoryDetails{Path: "/b"}},
+			{Op: "tryRemove", Path: "/b"},
 		},
 	}
 	require.Regexp(t, ` tryRemove="/a" skipped="/a" tryRemove="/b"$`, historyLine(&multi, true, false, new(backup.HistoryFilter)))
@@ -29,10 +29,10 @@ func TestHistoryMarksStepsThatChangedNothing(t *testing.T) {
 func TestHistoryShowsValuesOnRequest(t *testing.T) {
 	long := strings.Repeat("a", valueBytesShown-1)
 	e := &backup.HistoryEntry{Op: "multi", Session: "0x1", Ops: []backup.HistoryStep{
-		{Op: "create", HistoryDetails: backup.HistoryDetails{Path: "/a", Data: []byte("two\nlines\x1b")}},
-		{Op: "setData", HistoryDetails: backup.HistoryDetails{Path: "/b", Code: wire.OpSetData}},
-		{Op: "setData", HistoryDetails: backup.HistoryDetails{Path: "/c", Data: []byte(long + "äöü")}},
-		{Op: "delete", HistoryDetails: backup.HistoryDetails{Path: "/d"}},
+		{Op: "create", Path: "/a", Data: []byte("two\nlines\x1b")},
+		{Op: "setData", Path: "/b", Code: wire.OpSetData},
+		{Op: "setData", Path: "/c", Data: []byte(long + "äöü")},
+		{Op: "delete", Path: "/d"},
 	}}
 	want := `create="/a" value="two\nlines\x1b" setData="/b" value="" setData="/c" value="` + long + `"... bytes=85 delete="/d"`
 	require.True(t, strings.HasSuffix(historyLine(e, true, true, &backup.HistoryFilter{}), want), historyLine(e, true, true, &backup.HistoryFilter{}))

@@ -25,7 +25,7 @@ func busyPair(host string) []diagnosis.Server {
 	for i, r := range []role.Role{role.Leader, role.Follower} {
 		servers = append(servers, diagnosis.Server{ID: uint32(i + 1), Address: fmt.Sprintf("%s%d:2181", host, i+1), Role: r,
 			Version: "3.9.3-zabkeeper-0.5.0", Zxid: "0x12300045678", Connections: 12345,
-			Self: &diagnosis.Self{ServerStatus: wire.ServerStatus{Mode: string(r)}, Figures: &diagnosis.Figures{}}})
+			Self: &diagnosis.Self{Mode: string(r), Figures: &diagnosis.Figures{}}})
 	}
 	servers[0].Self.Followers = []wire.FollowerStatus{{Number: 2, UpToDate: true, RoundTripMs: 12.3, LagMs: 45}}
 	return servers
@@ -64,7 +64,7 @@ func TestScriptsGetEveryColumnOfStatus(t *testing.T) {
 
 func TestWatchPrintsJSONAfterEachChange(t *testing.T) {
 	var out bytes.Buffer
-	w := &statusWatch{env: &cluster.Environment{Streams: console.Streams{Stdout: &out}}, output: console.JSON, servers: busyPair("n"),
+	w := &statusWatch{env: &cluster.Environment{Stdout: &out}, output: console.JSON, servers: busyPair("n"),
 		positions: map[string]position{}, reported: map[string][]diagnosis.Code{}}
 	for _, observations := range [][]diagnosis.Observation{nil, nil, {{Code: diagnosis.DiskFull, Evidence: "full"}}, nil} {
 		w.servers[1].Self.Observations = observations
@@ -84,7 +84,7 @@ func TestWatchPrintsJSONAfterEachChange(t *testing.T) {
 
 func TestLinesInAPipeHaveDates(t *testing.T) {
 	var out bytes.Buffer
-	env := &cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: &out}}
+	env := &cluster.Environment{Stdout: &out, Stderr: &out}
 	w := &statusWatch{env: env, output: console.Text, servers: busyPair("n"), positions: map[string]position{}}
 	require.NoError(t, w.show(w.findChanges()))
 	env.SayTime("a remark")
@@ -116,7 +116,7 @@ func TestPipeGetsTheFindings(t *testing.T) {
 		{ID: 2, Address: "n2:2181", Role: diagnosis.Down, Failure: new(diagnosis.Find(diagnosis.ServerDown, "refused"))},
 	}
 	var out, errs strings.Builder
-	err := showStatus(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: &errs}}, servers, console.Text)
+	err := showStatus(&cluster.Environment{Stdout: &out, Stderr: &errs}, servers, console.Text)
 	if err == nil || !strings.Contains(out.String(), "no_leader") || errs.Len() > 0 {
 		t.Errorf("got %v\n%s\nand on standard error\n%s", err, &out, &errs)
 	}

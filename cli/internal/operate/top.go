@@ -211,13 +211,14 @@ func (t *topCommand) printToken(ctx context.Context, target *cluster.Cluster) er
 	if t.format != console.Text {
 		return t.format.Write(t.env.Stdout, map[string]any{"token": answer.Token, "valid_ms": top.TokenTime.Milliseconds(), "servers": answer.Servers})
 	}
-	notes := "Paste this token into Top on the web page. It is valid for an hour.\n"
+	var notes strings.Builder
+	notes.WriteString("Paste this token into Top on the web page. It is valid for an hour.\n")
 	for _, s := range answer.Servers {
 		if s.Problem != "" {
-			notes += fmt.Sprintf("The page of server %d will not accept it: %s\n", s.ID, wording.PrintableLine(s.Problem))
+			fmt.Fprintf(&notes, "The page of server %d will not accept it: %s\n", s.ID, wording.PrintableLine(s.Problem))
 		}
 	}
-	_, _ = fmt.Fprint(t.env.Stderr, notes)
+	_, _ = fmt.Fprint(t.env.Stderr, notes.String())
 	_, err = fmt.Fprintln(t.env.Stdout, wording.PrintableLine(answer.Token))
 	return err
 }

@@ -103,11 +103,12 @@ func (l login) addTo(ctx context.Context, c *client.Client) error {
 
 func runWhoAmI(ctx context.Context, sh *shell, _ *input) (result, error) {
 	ids, err := sh.client.WhoAmI(ctx)
-	text := "Auth scheme: User\n"
+	var text strings.Builder
+	text.WriteString("Auth scheme: User\n")
 	values := []map[string]string{}
 	for _, id := range ids {
-		text += id.Scheme + ": " + id.ID + "\n"
+		text.WriteString(id.Scheme + ": " + id.ID + "\n")
 		values = append(values, map[string]string{"scheme": id.Scheme, "id": id.ID})
 	}
-	return result{text, values}, err
+	return result{text.String(), values}, err
 }

@@ -136,20 +136,21 @@ func adviseOnRoot(env *cluster.Environment, export *cobra.Command, args []string
 // matchingImport returns an import command line that connects in the same way as the given export command. It leaves out a
 // slash at the end of the path, which only reads accept.
 func matchingImport(export *cobra.Command, args []string) string {
-	command := "zabkeeper import FILE"
+	var command strings.Builder
+	command.WriteString("zabkeeper import FILE")
 	for _, flag := range []string{"cluster", "server", "ca", "cert", "key"} {
 		if value := export.Flag(flag).Value.String(); value != "" {
-			command += " --" + flag + " " + usershell.Quote(value)
+			command.WriteString(" --" + flag + " " + usershell.Quote(value))
 		}
 	}
 	if export.Flag("tls").Value.String() == "true" {
-		command += " --tls"
+		command.WriteString(" --tls")
 	}
 	if export.Flag("auth").Value.String() != "" {
-		command += " --auth LOGIN" // the password must stay out of logs
+		command.WriteString(" --auth LOGIN") // the password must stay out of logs
 	}
 	if address := strings.TrimRight(cluster.Address(args), "/"); address != "" {
-		command += " " + usershell.Quote(address)
+		command.WriteString(" " + usershell.Quote(address))
 	}
-	return command
+	return command.String()
 }

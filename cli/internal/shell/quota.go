@@ -107,11 +107,11 @@ func quotaNumber(values map[string]string, key string) any {
 
 // limitsText writes limits in ZooKeeper's format.
 func limitsText(values map[string]string) string {
-	text := ""
+	var text strings.Builder
 	for i, l := range limitFlags {
-		text += []string{"", ",", "=;", ";"}[i] + l.key + "=" + cmp.Or(values[l.key], "-1")
+		text.WriteString([]string{"", ",", "=;", ";"}[i] + l.key + "=" + cmp.Or(values[l.key], "-1"))
 	}
-	return text
+	return text.String()
 }
 
 func runSetQuota(ctx context.Context, sh *shell, in *input) (result, error) {
@@ -239,7 +239,7 @@ func quotaTable(quotas []map[string]any) string {
 	rows := []string{"ZNODES\tSOFT\tHARD\tBYTES\tSOFT\tHARD\tPATH"}
 	for _, q := range quotas {
 		var cells []string
-		for _, key := range strings.Fields("count_used count_limit count_hard_limit bytes_used bytes_limit bytes_hard_limit path") {
+		for key := range strings.FieldsSeq("count_used count_limit count_hard_limit bytes_used bytes_limit bytes_hard_limit path") {
 			cells = append(cells, wording.PrintableLine(fmt.Sprint(cmp.Or(q[key], "-"))))
 		}
 		rows = append(rows, strings.Join(cells, "\t"))

@@ -8,8 +8,6 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
-
-	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 )
 
 // mayBeEmpty has the arguments of writes that may be empty, and the reason.
@@ -21,7 +19,7 @@ var mayBeEmpty = map[string]string{
 func TestEveryWriteRefusesEmptyWords(t *testing.T) {
 	for _, c := range commands() {
 		parse := func(m mode, words ...string) error {
-			_, err := (&shell{Streams: console.Streams{Stderr: io.Discard}, mode: m}).parse(c, words)
+			_, err := (&shell{Stderr: io.Discard, mode: m}).parse(c, words)
 			return err
 		}
 		names := strings.Fields(c.args)

@@ -32,7 +32,7 @@ func newServer(t *testing.T) (*clienttest.Server, string) {
 func newInteractive(t *testing.T, addr string) (*shell, *bytes.Buffer) {
 	t.Helper()
 	screen := &bytes.Buffer{}
-	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: screen, Stderr: screen}, Cluster: &cluster.Flags{}})
+	sh := newShell(&cluster.Environment{Stdout: screen, Stderr: screen, Cluster: &cluster.Flags{}})
 	sh.timeout, sh.sessionTimeout, sh.format = 5*time.Second, 5*time.Second, console.Text
 	var err error
 	sh.cluster, err = sh.flags.Find(addr)

@@ -42,7 +42,7 @@ func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
 		"unreadable":    {value{err: client.ErrNoAuth}, "deleted  \n"},
 	} {
 		var out strings.Builder
-		sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: io.Discard}})
+		sh := newShell(&cluster.Environment{Stdout: &out, Stderr: io.Discard})
 		w := &watcher{sh: sh, nodes: map[string]nodeState{}, denied: map[string]bool{}}
 		w.report = func(c change) error { return (&watchJob{sh: sh, command: command}).runFor(t.Context(), c) }
 		values := &readAhead{planned: []string{"/a", "/a"}, values: map[string]value{"/a": test.now}}
@@ -57,7 +57,7 @@ func TestWatchRunsItsCommandWithNewerData(t *testing.T) {
 func TestCommandRunsOnceForABurst(t *testing.T) {
 	needShell(t)
 	var out strings.Builder
-	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: io.Discard}})
+	sh := newShell(&cluster.Environment{Stdout: &out, Stderr: io.Discard})
 	w := &watcher{sh: sh, nodes: map[string]nodeState{}}
 	reported := 0
 	w.report = func(c change) error {
@@ -103,7 +103,7 @@ func TestWatchKeepsItsLogins(t *testing.T) {
 	put("first")
 
 	shown, out := io.Pipe()
-	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: out, Stderr: out}, Cluster: &cluster.Flags{}})
+	sh := newShell(&cluster.Environment{Stdout: out, Stderr: out, Cluster: &cluster.Flags{}})
 	sh.timeout, sh.sessionTimeout, sh.format = time.Minute, 40*time.Second, console.Text
 	sh.cluster, err = sh.flags.Find(servers.Addresses()[0])
 	require.NoError(t, err)
@@ -147,7 +147,7 @@ func TestWatchPassesItsClusterOn(t *testing.T) {
 			flags.AddTo(line)
 			require.NoError(t, line.Flags().Set("server", test.flag))
 			shown, out := io.Pipe()
-			sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: out, Stderr: io.Discard}, Cluster: flags})
+			sh := newShell(&cluster.Environment{Stdout: out, Stderr: io.Discard, Cluster: flags})
 			sh.timeout, sh.sessionTimeout, sh.format = time.Minute, 40*time.Second, console.Text
 			var err error
 			sh.cluster, err = flags.Find(test.argument)
@@ -174,7 +174,7 @@ func TestWatchRunsAScriptWithoutInterpreter(t *testing.T) {
 	script := filepath.Join(t.TempDir(), "reload")
 	require.NoError(t, os.WriteFile(script, []byte(`echo "$1 $(cat)"`), 0o700))
 	var out strings.Builder
-	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: &out, Stderr: io.Discard}})
+	sh := newShell(&cluster.Environment{Stdout: &out, Stderr: io.Discard})
 	job := &watchJob{sh: sh, command: []string{script, "new"}}
 	require.NoError(t, job.runFor(t.Context(), change{Change: "changed", Path: "/a", read: &value{data: []byte("data")}}))
 	assert.Equal(t, "new data\n", out.String())

@@ -9,14 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
-	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
 // recordingWatcher returns a recursive watcher of a new server that has the znode /a, and the paths that it reports.
 func recordingWatcher(t *testing.T, path string) (*watcher, *[]string) {
-	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: io.Discard, Stderr: io.Discard}, Cluster: &cluster.Flags{}})
+	sh := newShell(&cluster.Environment{Stdout: io.Discard, Stderr: io.Discard, Cluster: &cluster.Flags{}})
 	sh.timeout, sh.sessionTimeout = time.Minute, 40*time.Second
 	var err error
 	sh.cluster, err = sh.flags.Find(embedded.Start(t))

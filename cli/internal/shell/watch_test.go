@@ -209,7 +209,7 @@ func TestWatchShowsEveryDeletion(t *testing.T) {
 
 func startWatch(ctx context.Context, t *testing.T, addr string) (*bufio.Reader, chan error) {
 	shown, out := io.Pipe()
-	sh := newShell(&cluster.Environment{Streams: console.Streams{Stdout: out, Stderr: io.Discard}, Cluster: &cluster.Flags{}})
+	sh := newShell(&cluster.Environment{Stdout: out, Stderr: io.Discard, Cluster: &cluster.Flags{}})
 	sh.timeout, sh.sessionTimeout, sh.format, sh.bare = 10*time.Second, 10*time.Second, console.JSON, true
 	var err error
 	sh.cluster, err = sh.flags.Find(addr)

@@ -128,13 +128,13 @@ func hasBraces(w *syntax.Word) bool {
 	if w == nil {
 		return false
 	}
-	literal := ""
+	var literal strings.Builder
 	for _, part := range w.Parts {
 		if l, is := part.(*syntax.Lit); is {
-			literal += l.Value
+			literal.WriteString(l.Value)
 		}
 	}
-	return braces.MatchString(literal)
+	return braces.MatchString(literal.String())
 }
 
 var braces = regexp.MustCompile(`\{.*(,|\.\.).*\}`)

@@ -10,7 +10,7 @@ import (
 
 func TestServersWithOtherAccessRulesAreNamed(t *testing.T) {
 	with := func(fingerprint string) Server {
-		return Server{Version: "3.9.4-zabkeeper-0.6.0", Self: &Self{ServerStatus: wire.ServerStatus{Clients: wire.ClientRules{Access: fingerprint}}}}
+		return Server{Version: "3.9.4-zabkeeper-0.6.0", Self: &Self{Clients: wire.ClientRules{Access: fingerprint}}}
 	}
 	withGuest := with("a")
 	withGuest.Role = "leader"

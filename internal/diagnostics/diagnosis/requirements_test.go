@@ -11,7 +11,7 @@ import (
 
 func TestServersThatRequireLessAreNamed(t *testing.T) {
 	with := func(rules wire.ClientRules) *Self {
-		return &Self{ServerStatus: wire.ServerStatus{Clients: rules}, Figures: &Figures{}}
+		return &Self{Clients: rules, Figures: &Figures{}}
 	}
 	logins := func(schemes ...string) *Self { return with(wire.ClientRules{Logins: schemes}) }
 	encrypted := with(wire.ClientRules{TLS: true})

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
-	"github.com/zabkeeper/zabkeeper/internal/system/disklimit"
 )
 
 func TestSchemes(t *testing.T) {
@@ -20,8 +19,8 @@ func TestSchemes(t *testing.T) {
 
 func TestDisk(t *testing.T) {
 	const mib = 1 << 20
-	small := diagnosis.DiskLimits{Disk: disklimit.Disk{Size: 256 * mib, Usable: 240 * mib}, TreeBytesMax: 60 * mib}
-	crowded := diagnosis.DiskLimits{Disk: disklimit.Disk{Size: 1000 * mib, Usable: 240 * mib}, TreeBytesMax: 60 * mib}
+	small := diagnosis.DiskLimits{Size: 256 * mib, Usable: 240 * mib, TreeBytesMax: 60 * mib}
+	crowded := diagnosis.DiskLimits{Size: 1000 * mib, Usable: 240 * mib, TreeBytesMax: 60 * mib}
 	old := OldFiles{Folders: []string{"/data/version-2"}, Bytes: 700 * mib, DiskSize: 1000 * mib}
 	elsewhere := old
 	elsewhere.DiskSize = 2000 * mib
@@ -32,8 +31,8 @@ func TestDisk(t *testing.T) {
 		begins  string // "" for no warning
 	}{
 		"no limit":                 {Demands{TreeSize: tree}, diagnosis.DiskLimits{}, ""},
-		"a tree that fits":         {Demands{TreeSize: TreeSize{TreeBytes: 50 * mib}}, small, ""},
-		"a tree that compresses":   {Demands{TreeSize: TreeSize{TreeBytes: 100 * mib, SnapshotBytes: mib}}, small, ""},
+		"a tree that fits":         {Demands{TreeBytes: 50 * mib}, small, ""},
+		"a tree that compresses":   {Demands{TreeBytes: 100 * mib, SnapshotBytes: mib}, small, ""},
 		"a small disk":             {Demands{TreeSize: tree}, small, "the tree takes about 55 MiB"},
 		"ZooKeeper's old files":    {Demands{TreeSize: tree, OldFiles: old}, crowded, "ZooKeeper's files in /data/version-2 take 700 of"},
 		"old files on another one": {Demands{TreeSize: tree, OldFiles: elsewhere}, crowded, "other files take 760 of"},

@@ -25,7 +25,7 @@ type resolver struct {
 }
 
 var defaultResolver = &resolver{
-	cache:     cache[netip.Addr]{lookUp: lookUpAddresses, complete: familyLookup(lookUpFamily).complete},
+	lookUp: lookUpAddresses, complete: familyLookup(lookUpFamily).complete,
 	names:     cache[string]{lookUp: withEmptyAnswers(lookUpNames)},
 	confirmed: cache[netip.Addr]{lookUp: withEmptyAnswers(lookUpAddresses), complete: familyLookup(lookUpFamily).complete},
 }

@@ -90,7 +90,7 @@ func TestCachedSubtreeChangesNoDecision(t *testing.T) {
 		need Need
 	}
 	var all []question
-	for _, path := range strings.Fields("/ // /w /w/x /w/y /r /r/x /r2/x /wx /wx/y /n /n/x /n/y /zookeeper/quota /zookeeper/config/x") {
+	for path := range strings.FieldsSeq("/ // /w /w/x /w/y /r /r/x /r2/x /wx /wx/y /n /n/x /n/y /zookeeper/quota /zookeeper/config/x") {
 		for need := Pass; need <= Control; need++ {
 			all = append(all, question{path, need})
 		}

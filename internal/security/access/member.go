@@ -3,6 +3,7 @@ package access
 import (
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -85,12 +86,7 @@ func (c *client) is(m *Member) bool {
 	case "world":
 		return true
 	case "ip":
-		for _, address := range c.addresses {
-			if m.network.Contains(address) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(c.addresses, m.network.Contains)
 	}
 	for _, name := range c.names {
 		// As in ACLs, the SASL user super stands for every SASL user.

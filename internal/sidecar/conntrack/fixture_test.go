@@ -60,7 +60,7 @@ func open(t *testing.T) *connection {
 
 func greeting(attached int64) []byte {
 	answer := wire.ConnectResponse{TimeoutMs: timeoutMs, SessionID: opened, HasReadOnly: true}
-	terms := resume.Terms{Checkpoint: resume.Checkpoint{Position: attached, Attached: attached}}
+	terms := resume.Terms{Position: attached, Attached: attached}
 	return wire.EndFrame(terms.Append(answer.Append(wire.BeginFrame(nil))), 0)
 }
 

@@ -39,7 +39,7 @@ type Census struct {
 // New returns the Census of an empty tree.
 func New() *Census {
 	return &Census{
-		Demands:   preflight.Demands{Schemes: map[string]string{}, LongLists: map[string]int{}, LongWrites: map[string]int{}},
+		Schemes: map[string]string{}, LongLists: map[string]int{}, LongWrites: map[string]int{},
 		seed:      maphash.MakeSeed(),
 		dataBytes: map[uint64]int{},
 		nameBytes: map[uint64]int{},

@@ -16,7 +16,7 @@ import (
 const floor = 10
 
 func noteCreate(h *History, z zxid.Zxid, session uint64, path string) {
-	h.Add(z, &tree.Transaction{Op: tree.OpCreate, Session: session, Body: []byte(path)}, &tree.Result{OpResult: tree.OpResult{Path: path}})
+	h.Add(z, &tree.Transaction{Op: tree.OpCreate, Session: session, Body: []byte(path)}, &tree.Result{Path: path})
 }
 
 // createdPaths decodes the receipts of noteCreate.
@@ -61,7 +61,7 @@ func TestReceiptsAreAllOrNothingWhileTheRingWraps(t *testing.T) {
 func TestWhatPreventsReceipts(t *testing.T) {
 	failure := func(op tree.Op, code wire.ErrorCode) func(*History) {
 		return func(h *History) {
-			h.Add(12, &tree.Transaction{Op: op, Session: 1}, &tree.Result{OpResult: tree.OpResult{Err: code}})
+			h.Add(12, &tree.Transaction{Op: op, Session: 1}, &tree.Result{Err: code})
 		}
 	}
 	for name, test := range map[string]struct {
@@ -94,13 +94,13 @@ func TestSessionsAreFollowedUntilTheyEnd(t *testing.T) {
 	h.Add(11, &tree.Transaction{Op: tree.OpCreateSession}, &tree.Result{Session: session})
 	h.Add(12, &tree.Transaction{Op: tree.OpAttachSession, Session: 11}, &tree.Result{Session: session})
 	h.Add(13, &tree.Transaction{Op: tree.OpAttachSession, Session: 11},
-		&tree.Result{Session: session, OpResult: tree.OpResult{Err: wire.ErrSessionPassword}})
+		&tree.Result{Session: session, Err: wire.ErrSessionPassword})
 	latest, before := h.AttachZxids(11)
 	require.Equal(t, []zxid.Zxid{12, 11}, []zxid.Zxid{latest, before})
 	require.Greater(t, h.Bytes(), int64(1000))
 
 	h.Add(14, &tree.Transaction{Op: tree.OpCloseSession, Session: 11}, &tree.Result{})
-	h.Add(15, &tree.Transaction{Op: tree.OpDelete, Session: 11}, &tree.Result{OpResult: tree.OpResult{Err: wire.ErrSessionExpired}})
+	h.Add(15, &tree.Transaction{Op: tree.OpDelete, Session: 11}, &tree.Result{Err: wire.ErrSessionExpired})
 	require.EqualValues(t, 1000, h.Bytes())
 }
 

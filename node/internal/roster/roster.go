@@ -317,7 +317,7 @@ func (r *Roster) RevokePass(id zxid.ServerID) {
 	switch {
 	case s.relation == Member:
 	case s.listed != nil:
-		*s = server{addresses: addresses{listed: s.listed, listedWasInForce: s.listedWasInForce}}
+		*s = server{listed: s.listed, listedWasInForce: s.listedWasInForce}
 	default:
 		delete(r.servers, id)
 	}

@@ -79,10 +79,10 @@ func (s *Server) CopyThrottlesFromPeers(ctx context.Context) {
 		if err == nil && len(others) == 0 && s.Engine.Role().Leader != 0 {
 			return
 		}
-		parts := slices.DeleteFunc(s.askAll(ctx, others, &peerRequest{Request: top.Request{Op: top.OpSlowed}}), func(p serverReply) bool { return p.Report == nil })
+		parts := slices.DeleteFunc(s.askAll(ctx, others, &peerRequest{Op: top.OpSlowed}), func(p serverReply) bool { return p.Report == nil })
 		for _, p := range parts {
 			for _, d := range p.Report.Slowed {
-				q := &peerRequest{Request: top.Request{Op: top.OpSlow, Target: d.Target, Rate: d.Rate, ForMs: d.LeftMs}}
+				q := &peerRequest{Op: top.OpSlow, Target: d.Target, Rate: d.Rate, ForMs: d.LeftMs}
 				if q.Check() == nil && !slices.ContainsFunc(s.throttledClients(), func(have top.ThrottledClient) bool { return have.Target == d.Target }) {
 					s.throttleClients(q)
 				}

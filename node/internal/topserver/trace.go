@@ -65,7 +65,7 @@ func (s *Server) fetchTrace(ctx context.Context, id zxid.ServerID, periodic bool
 		return s.Engine.Recorder.Read(periodic, from, traceBatchBytes), nil
 	}
 	r := &tracing.Request{Periodic: periodic, Cursors: map[uint32]tracing.Cursor{uint32(id): from}}
-	payload, err := s.Ask(ctx, id, encode(&peerRequest{Request: top.Request{Op: top.OpTrace, Trace: r}}))
+	payload, err := s.Ask(ctx, id, encode(&peerRequest{Op: top.OpTrace, Trace: r}))
 	var a top.Answer
 	if err == nil {
 		err = decode(payload, &a)

@@ -43,7 +43,7 @@ func TestWhoHasLostItsNumber(t *testing.T) {
 	} {
 		stopped := stoppedServer{dir: filepath.Join(t.TempDir(), "data"), row: &row}
 		require.NoError(t, tokenFile.write(stopped.dir, []byte(test.stored)))
-		leader := &remote.Self{ServerStatus: wire.ServerStatus{Number: 1, Members: test.members, Followers: test.followers}}
+		leader := &remote.Self{Number: 1, Members: test.members, Followers: test.followers}
 		require.Equal(t, test.want, Request{Token: GivenToken{Text: test.given}}.isIDReassigned(t.Context(), cluster, leader, stopped), test.name)
 	}
 }

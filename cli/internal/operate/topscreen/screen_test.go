@@ -25,10 +25,10 @@ func busyModel() *model {
 	r.Subtrees = []top.Row{{Path: "/", Usage: huge}, {Path: "/" + strings.Repeat("服务", 60), Usage: huge}, {Path: "/app\u202e\n"}}
 	r.Addresses = []top.Row{{Address: "2001:db8:aaaa:bbbb:cccc:dddd:eeee:ffff", Usage: huge}}
 	for i := range 40 {
-		r.Clients = append(r.Clients, top.Row{Session: fmt.Sprintf("0x1%08x", i), Address: "10.0.0.8:4000", Usage: top.Usage{Requests: 100, Stored: 900, Sessions: 1}})
+		r.Clients = append(r.Clients, top.Row{Session: fmt.Sprintf("0x1%08x", i), Address: "10.0.0.8:4000", Requests: 100, Stored: 900, Sessions: 1})
 	}
 	r.Clients = append(r.Clients, top.Row{Session: "0x100000a2b3c40001", Address: "10.0.0.7:51712", Server: 2,
-		Identities: []string{"digest:leak\x1b[2J\n", strings.Repeat("x", 200)}, Usage: top.Usage{Watches: 70_000, Stored: 9e6, Sessions: 1}})
+		Identities: []string{"digest:leak\x1b[2J\n", strings.Repeat("x", 200)}, Watches: 70_000, Stored: 9e6, Sessions: 1})
 	query := top.Query{Path: "/"}
 	return &model{report: r, query: query, reportQuery: query}
 }

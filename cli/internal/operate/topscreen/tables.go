@@ -162,11 +162,12 @@ func (l layout) numbers(t *table, r *top.Row) string {
 	if t.first.value != nil {
 		first = t.first.text(r)
 	}
-	text := l.firstCell(first)
+	var text strings.Builder
+	text.WriteString(l.firstCell(first))
 	for _, c := range usageColumns {
-		text += l.cell(c, c.text(r))
+		text.WriteString(l.cell(c, c.text(r)))
 	}
-	return text + "  "
+	return text.String() + "  "
 }
 
 func (l layout) name(t *table, r *top.Row) string {

@@ -96,7 +96,7 @@ func (o *Output) AddEvents(frames []byte) {
 // AddSource adds a source whose events have about the given length in bytes. If a Shared is passed, the source keeps
 // that memory alive. Otherwise the length counts as the connection's own memory.
 func (o *Output) AddSource(s Source, length int, shared *Shared) {
-	p := piece{sizes: sizes{length: length}, source: s}
+	p := piece{length: length, source: s}
 	if shared == nil {
 		p.own, p.events = length, length
 	} else {
@@ -142,7 +142,7 @@ func (o *Output) closeBuffer() {
 // takeBuffer turns the open buffer into a piece.
 func (o *Output) takeBuffer() piece {
 	n := len(o.buf)
-	p := piece{sizes: sizes{length: n, replies: n - o.bufEvents, own: n, events: o.bufEvents}, bytes: o.buf}
+	p := piece{length: n, replies: n - o.bufEvents, own: n, events: o.bufEvents, bytes: o.buf}
 	o.closed.add(p.sizes, 1)
 	o.buf = nil
 	o.bufEvents = 0
@@ -192,7 +192,7 @@ func (o *Output) Next() []byte {
 		if done {
 			o.releasePiece(o.pop())
 		}
-		o.sending = piece{sizes: sizes{length: len(b), own: len(b), events: len(b)}, bytes: b}
+		o.sending = piece{length: len(b), own: len(b), events: len(b), bytes: b}
 		o.closed.add(o.sending.sizes, 1)
 	case len(o.pieces) > 0:
 		o.sending = o.pop()

@@ -86,7 +86,7 @@ func (r Reply) End() int {
 // EndWithSharedBody is End for a reply whose whole body is shared memory.
 func (r Reply) EndWithSharedBody(body []byte, shared *Shared) int {
 	binary.BigEndian.PutUint32(r.o.buf[r.start:], uint32(wire.ReplyHeaderBytes+len(body)))
-	p := piece{sizes: sizes{length: len(body), replies: len(body)}, bytes: body}
+	p := piece{length: len(body), replies: len(body), bytes: body}
 	r.o.pin(&p, shared)
 	r.o.push(p)
 	return headersBytes + len(body)

@@ -29,7 +29,7 @@
 // ReadIndexReached with the state read-locked, and Flush, HoldUntilLeader and SetMode without a lock.
 //
 // Package serving holds the state that says which clients are served. The event loop changes it through SetMode and
-// Hold.
+// HoldUntilLeader.
 //
 // Locks are taken in this order: the replicated state (state.Shared), Conn.mu, the watches. Code that holds the lock of
 // an internal package takes no other, unless that package says so.

@@ -5,12 +5,13 @@
 // Read and Salvage let commands read a directory the way a starting server does.
 //
 // One goroutine, the writer, calls Persist, SealLog, PurgeIfRequested and BeginPurgeOfOldest. Another one writes snapshots. Any
-// goroutine may call StageReceivedSnapshot, StagedSnapshot, Take, RequestPurge, Damage and MeasureFreeSpace, and run a Scrub.
+// goroutine may call StageReceivedSnapshot, StagedSnapshot, TakeStagedSnapshot, RequestPurge, Damage and MeasureFreeSpace, and run a Scrub.
 //
 // Only these functions remove, cut or replace a log or a snapshot, and each says why nothing is lost (rule destroy-nothing-unread):
 //
 //	disk      removeSkippedFiles, repairLog, emptyLog, removeDamaged, purgeOldSnapshots, removeUninstalledSnapshots, oldestPurge.Finish
-//	wal       Repair, adoptSpareSegments, DropDamaged, TruncateAfter, Rebase, TrimThrough, Relink, RemoveOneUnusedFile, and their steps install and retire
+//	wal       Repair, adoptSpareSegments, DropDamaged, TruncateAfter, ResetTo, TrimThrough, RecreateActiveSegment,
+//	          RemoveSpareSegment, and their steps installSegment and removeOrRecycle
 //	snapshot  Retain, RemoveTemporary, install, and a Writer or Receiver that gives up its temporary file
 //	datadir   removeLeftovers, Discard
 //

@@ -201,7 +201,7 @@ func (d *Disk) installSnapshot(op *zab.PersistOp) error {
 	return nil
 }
 
-// StageReceivedSnapshot stores an accepted snapshot for the PersistInstall that follows. The snapshot is kept until Take is called.
+// StageReceivedSnapshot stores an accepted snapshot for the PersistInstall that follows. The snapshot is kept until TakeStagedSnapshot is called.
 func (d *Disk) StageReceivedSnapshot(link zab.LinkID, state *replica.State) {
 	d.mu.Lock()
 	d.arrived[link] = state

@@ -17,7 +17,7 @@ import (
 // SpaceGauge returns the limits that follow from the size of the disk.
 func (d *Disk) SpaceGauge() *diskspace.Gauge { return d.gauge }
 
-// MeasureFreeSpace gives Room a new reading. It may block, so no step may call it.
+// MeasureFreeSpace gives the SpaceGauge a new reading. It may block, so no step may call it.
 func (d *Disk) MeasureFreeSpace() {
 	space := d.opt.DiskSpace.Space
 	if space == nil {
@@ -85,7 +85,7 @@ func (d *Disk) purgeableLogBytes() int64 {
 	})
 }
 
-// reportSnapshotSize tells Room about a new newest snapshot.
+// reportSnapshotSize tells the SpaceGauge about a new newest snapshot.
 func (d *Disk) reportSnapshotSize(z zxid.Zxid, treeBytes int64) {
 	if size, err := d.opt.FS.Stat(path.Join(d.dir.SnapDir(), snapshot.Name(z))); err == nil {
 		d.gauge.NoteSnapshot(size, treeBytes)

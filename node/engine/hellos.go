@@ -94,7 +94,7 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 	return hello
 }
 
-// OnPeerHello implements peer.Handler. Greet has already decided about the server.
+// OnPeerHello implements peer.Handler. CheckHello has already decided about the server.
 func (e *Engine) OnPeerHello(h peer.Hello) {
 	if h.Refused != nil && h.Dialled {
 		e.members.roster.change(func(r *roster.Roster) {

@@ -13,7 +13,7 @@ import (
 var ErrInUse = errors.New("another program has the file open")
 
 // IsExhausted reports whether an operation failed only because the machine has run out of file descriptors, memory or disk
-// space. Then nothing was lost, and the caller may repeat the operation. Lacks always returns false for a failed Sync
+// space. Then nothing was lost, and the caller may repeat the operation. IsExhausted always returns false for a failed Sync
 // (rule failed-sync-is-final).
 func IsExhausted(err error) bool {
 	var pathErr *fs.PathError

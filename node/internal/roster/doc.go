@@ -8,7 +8,7 @@
 // There is one record for each server number. It has the server's relation to this one, its addresses, the data directories that have
 // used the number, the round trip, and the last problem with its connection. Three methods give a record its life cycle:
 //
-//   - Greet decides about a hello. It may admit the server as a guest, which is a server that is connected without
+//   - CheckHello decides about a hello. It may admit the server as a guest, which is a server that is connected without
 //     being a member, such as a new server or a backup.
 //   - Configure reports the configurations in force, which say who is a member.
 //   - Sweep forgets the servers that have left. It calls RevokePass, the only method that removes a record.

@@ -23,7 +23,7 @@ func (s Relation) isMember() bool { return s == Member || s == AddedGuest }
 type event uint8
 
 const (
-	admitted event = iota // it gets a pass: Greet has accepted it, or it was removed while connected
+	admitted event = iota // it gets a pass: CheckHello has accepted it, or it was removed while connected
 	added                 // a configuration in force names it
 	removed               // no configuration in force names it
 	departed              // it was not connected at two calls of ForgetDisconnected in a row

@@ -95,3 +95,11 @@ func TestMoveShedsNoQuota(t *testing.T) {
 	}
 	runAt(t, at, 0, "mv /teams/a/x /teams/a/y\ndelquota /teams/a\nmv /teams/a /teams/b\nstat /teams/b/y", "cli --strict")
 }
+
+func TestMoveInAChrootReadsQuotasWithTheScriptsLogin(t *testing.T) {
+	const login = "addauth digest anna:secret\n"
+	at := embedded.Start(t)
+	runAt(t, at, 0, login+"create -p /teams/a\ncreate -p /zookeeper/quota/teams/a\nsetAcl /zookeeper/quota/teams/a auth::cdrwa", "cli --strict")
+	runAt(t, at+"/teams", console.StatusFailed, "", "mv /a /b")
+	runAt(t, at+"/teams", 0, login+"mv /a /b\nstat /b", "cli --strict")
+}

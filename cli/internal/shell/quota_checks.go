@@ -49,7 +49,9 @@ func (sh *shell) findQuotasOutside(ctx context.Context, path string) ([]string, 
 	if sh.cluster.Chroot == "" {
 		return findQuotas(ctx, sh.client, path)
 	}
-	outside, err := sh.cluster.At(sh.cluster.Servers).Connect(ctx, client.Options{RetryReads: true, AnswerTimeout: sh.timeout})
+	dialing, cancel := sh.withTimeout(ctx)
+	defer cancel()
+	outside, err := sh.client.DialWithoutChroot(dialing) // it also has the logins of addauth
 	if err != nil {
 		return nil, err
 	}

@@ -161,3 +161,23 @@ func TestUpdateRepeatsAfterAConflictAndStopsAtAnError(t *testing.T) {
 		require.False(w, exists)
 	})
 }
+
+// The function may use another client, whose session has expired.
+func TestUpdateTakesNoErrorOfItsFunctionForItsOwn(t *testing.T) {
+	withFixture(t, func(w *fixture) {
+		c := w.dialRenewing()
+		defer w.close(c)
+		check := func(ctx context.Context, _ int64) error {
+			calls := 0
+			err := recipes.Update(ctx, c, "/a", func([]byte) ([]byte, error) {
+				calls++
+				require.Equal(w, 1, calls)
+				return nil, client.ErrSessionExpired
+			})
+			require.Equal(w, client.ErrSessionExpired, err)
+			return nil
+		}
+		require.NoError(w, check(w.Context(), 0))
+		require.NoError(w, recipes.NewLock(c, "/lock", recipes.LockOptions{}).Do(w.Context(), check))
+	})
+}

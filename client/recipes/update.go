@@ -1,6 +1,7 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -21,7 +22,16 @@ func Update(ctx context.Context, c *client.Client, path string, change func(data
 	if err != nil {
 		return err
 	}
-	return f.explain(writeOnce(ctx, c, func(ctx context.Context) error { return update(ctx, c, path, f, change) }))
+	var failure error // kept apart, because it says nothing about this client's session or locks
+	err = writeOnce(ctx, c, func(ctx context.Context) error {
+		return update(ctx, c, path, f, func(data []byte) ([]byte, error) {
+			if data, failure = change(data); failure != nil {
+				return nil, errBreak
+			}
+			return data, nil
+		})
+	})
+	return cmp.Or(failure, f.explain(err))
 }
 
 func update(ctx context.Context, c *client.Client, path string, f fence, change func([]byte) ([]byte, error)) error {

@@ -109,7 +109,7 @@ func (e *Engine) OnPeerHello(h peer.Hello) {
 		// This server has reached itself, because it has the address that a member had before.
 	case h.Refused != nil:
 		e.Post(func() {
-			e.checkIfReplaced(&h)
+			e.noteRefusalAsReplaced(&h)
 			e.reportPeerFailure(&h)
 		})
 	default:

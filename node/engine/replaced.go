@@ -54,8 +54,8 @@ func (e *Engine) checkOwnVote() {
 	}
 }
 
-// checkIfReplaced is called when a hello was refused. It records the refusal if it says that this server was replaced.
-func (e *Engine) checkIfReplaced(h *peer.Hello) {
+// noteRefusalAsReplaced is called when a hello was refused. It records the refusal if it says that this server was replaced.
+func (e *Engine) noteRefusalAsReplaced(h *peer.Hello) {
 	var replaced bool
 	e.members.roster.use(func(r *roster.Roster) { replaced = r.RefusedAsReplaced(h.Cluster, h.Refused) })
 	if replaced {

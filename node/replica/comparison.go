@@ -135,7 +135,7 @@ func (r *Replica) endDigestComparison() {
 		return
 	}
 	r.noteMismatch(mismatch)
-	result := zab.Message{Kind: digestMismatch, Seq: uint64(mismatch.At), Payload: mismatch.AppendServers(nil)}
+	result := zab.Message{Kind: digestMismatch, Seq: uint64(mismatch.At), Payload: mismatch.AppendEncoded(nil)}
 	for _, server := range slices.Concat(mismatch.Majority, mismatch.Suspects) {
 		r.core.SendToFollower(server, result)
 	}

@@ -46,7 +46,7 @@ func TestReleasedMessagesToTheLeader(t *testing.T) {
 func TestReleasedMismatch(t *testing.T) {
 	released := []byte{2, 0, 0, 0, 4, 0, 0, 0, 5, 0, 0, 0, 1, 0, 0, 0, 3, 0, 0, 0}
 	want := &digests.Mismatch{At: 7, Majority: []zxid.ServerID{4, 5}, Suspects: []zxid.ServerID{3}}
-	require.Equal(t, released, want.AppendServers(nil))
+	require.Equal(t, released, want.AppendEncoded(nil))
 
 	follower := newTestFollower(t)
 	follower.HandleMessage(follower.link, &zab.Message{Kind: 70, Seq: 7, Payload: released})

@@ -47,8 +47,8 @@ func list(servers []zxid.ServerID) string {
 	return "servers " + strings.Join(numbers, ", ")
 }
 
-// AppendServers appends Majority and Suspects, each as a count and the servers' numbers. All are little-endian u32.
-func (m *Mismatch) AppendServers(dst []byte) []byte {
+// AppendEncoded appends Majority and Suspects, each as a count and the servers' numbers. All are little-endian u32.
+func (m *Mismatch) AppendEncoded(dst []byte) []byte {
 	for _, servers := range [][]zxid.ServerID{m.Majority, m.Suspects} {
 		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(servers)))
 		for _, id := range servers {
@@ -61,7 +61,7 @@ func (m *Mismatch) AppendServers(dst []byte) []byte {
 // serversMax limits a decoded list. No leader has that many followers.
 const serversMax = 4096
 
-// DecodeMismatch reads what AppendServers wrote, and ignores further bytes. It returns nil if b is malformed.
+// DecodeMismatch reads what AppendEncoded wrote, and ignores further bytes. It returns nil if b is malformed.
 func DecodeMismatch(at zxid.Zxid, b []byte) *Mismatch {
 	m := &Mismatch{At: at}
 	for _, servers := range []*[]zxid.ServerID{&m.Majority, &m.Suspects} {

@@ -32,7 +32,7 @@ func TestWhoIsBlamed(t *testing.T) {
 		if want == nil {
 			continue
 		}
-		encoded := want.AppendServers(nil)
+		encoded := want.AppendEncoded(nil)
 		require.Equal(t, want, DecodeMismatch(7, encoded))
 		for length := range encoded {
 			require.Nil(t, DecodeMismatch(7, encoded[:length]))

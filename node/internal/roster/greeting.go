@@ -56,7 +56,7 @@ type Verdict struct {
 	Replace  bool // it replaces the existing connection
 	NewGuest bool // it is newly admitted as a guest: connected, but not a member
 	Moved    bool // this server should dial the address in the sender's row, even if it refuses the sender for now
-	// MayReplaceLost is set if it seems to replace a lost voter, and has another node table; see AdoptTable.
+	// MayReplaceLost is set if it seems to replace a lost voter, and has another node table; see AdoptLostVoterAddress.
 	MayReplaceLost bool
 	// ReachedAt is the server's host, if the server needs to learn it and this server's node table has an outdated one.
 	ReachedAt string

@@ -22,7 +22,8 @@ type Operator func(ctx context.Context, address, command string) (reply string, 
 // server with that number. It returns a sentence that names the leader.
 func (a Asker) Elect(ctx context.Context, operate Operator, server *Self, to uint32) (string, error) {
 	if to == 0 {
-		return a.requestElection(ctx, operate, server, "elect")
+		server, err := a.requestElection(ctx, operate, server, "elect")
+		return describeLeader(server), err
 	}
 	shown := serverzero.Shown(to, server.HasZero)
 	var voters []string
@@ -38,20 +39,21 @@ func (a Asker) Elect(ctx context.Context, operate Operator, server *Self, to uin
 	if err != nil || leaderOf(server) == to {
 		return describeLeader(server), err
 	}
-	text, err := a.requestElection(ctx, operate, server, fmt.Sprintf("handover %d", to))
-	if err == nil && !strings.HasPrefix(text, fmt.Sprintf("server %d ", shown)) {
+	server, err = a.requestElection(ctx, operate, server, fmt.Sprintf("handover %d", to))
+	text := describeLeader(server)
+	if err == nil && leaderOf(server) != to {
 		err = fmt.Errorf("%s now, because server %d could not take over; try again", text, shown)
 	}
 	return text, err
 }
 
-// requestElection sends an operator's command that makes the leader step down, and waits for the next one.
-func (a Asker) requestElection(ctx context.Context, operate Operator, server *Self, command string) (string, error) {
+// requestElection sends an operator's command that makes the leader step down, and waits for the next one. It returns the
+// server's latest status, also with an error.
+func (a Asker) requestElection(ctx context.Context, operate Operator, server *Self, command string) (*Self, error) {
 	if _, err := operate(ctx, server.Address, command); err != nil {
-		return "", err
+		return server, err
 	}
-	server, err := a.awaitLeader(ctx, server, server.Epoch)
-	return describeLeader(server), err
+	return a.awaitLeader(ctx, server, server.Epoch)
 }
 
 // awaitLeader waits until the server serves clients in a later epoch than the given one.

@@ -129,7 +129,7 @@ type Conn struct {
 	stats     stats.Conn
 }
 
-// sessionInfo describe the session of a connection.
+// sessionInfo describes the session of a connection.
 type sessionInfo struct {
 	established bool
 	local       bool // only this server knows the session

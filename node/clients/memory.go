@@ -47,7 +47,7 @@ func (s *Service) memoryWithoutTLS() [usage.Parts]usage.Usage {
 type TopConsumers struct {
 	Subtree      string
 	SubtreeBytes int64
-	Client       string // a client of this server: its address, with a port unless the part is PartSessions
+	Client       string // a client of this server: its address, with a port unless the part is usage.Sessions
 	Session      uint64
 	ClientBytes  int64
 }

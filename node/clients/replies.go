@@ -71,7 +71,7 @@ func (c *Conn) canAnswerNow(r *pipeline.Request) bool {
 }
 
 // answerQueuedRequests answers requests from the front of the queue until one must wait. Requests that precede a submitted write
-// must be answered now, before the write is applied. If no write is in flight, advance may stop early, and a sender
+// must be answered now, before the write is applied. If no write is in flight, it may stop early, and a sender
 // continues once the client has read the earlier replies. The state is locked, and mu is held.
 func (c *Conn) answerQueuedRequests() {
 	c.flow.SetDeferred(false)

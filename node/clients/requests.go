@@ -131,7 +131,7 @@ func (c *Conn) handleRequests() worker.State {
 			return worker.Input
 		}
 		if n > 0 && c.s.writes.OverLimit() && !readsState(payload) {
-			return worker.Again // begin a new step, because prepare must decide whether this write has to wait
+			return worker.Again // begin a new step, because only the start of a step decides whether this write has to wait
 		}
 		if n > 0 && !c.stateLocked && c.needsParentCheck(payload) {
 			return worker.Again // begin a new step, which locks the state

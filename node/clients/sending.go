@@ -139,7 +139,7 @@ func (c *Conn) sendAll() {
 }
 
 // sendNext passes the next bytes to the socket, and reports whether the socket has accepted all of them. If it has not,
-// either the connection was aborted, or the socket calls Sent later, which continues sending.
+// either the connection was aborted, or the socket calls OnSendDone later, which continues sending.
 func (c *Conn) sendNext() (accepted bool) {
 	b := c.out.Next()
 	if len(b) == 0 {

@@ -5,7 +5,7 @@ type Socket interface {
 	// Send sends as much as the socket accepts now. If some of b is left, the caller passes it to SendRest.
 	Send(b []byte) (int, error)
 	// SendRest sends b as the client reads, and then calls Conn.OnSendDone. If the client reads nothing for too
-	// long, Sent gets an error.
+	// long, OnSendDone gets an error.
 	SendRest(b []byte)
 	// CloseWrite closes the sending side.
 	CloseWrite()

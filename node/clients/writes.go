@@ -16,19 +16,19 @@ import (
 //  1. The connection's own goroutine checks its form and the access rules (write), so that this work does not fall on the event loop.
 //     Existence, version, ACL and quota are not checked yet, because writes that are still in flight may change them.
 //  2. It takes its place in the connection's queue, since replies leave in the order of the requests. Even a refusal waits there.
-//  3. It becomes a transaction (encode): the client's own bytes, with the session, its identities and a request number.
+//  3. It becomes a transaction: the client's own bytes, with the session, its identities and a request number.
 //     The only change to these bytes is that the text after "auth:" in an ACL is erased. The event loop gets all
-//     transactions of a step at once (submit), so pipelined writes wake it only once.
+//     transactions of a step at once (submitWrites), so pipelined writes wake it only once.
 //  4. A follower forwards it. The leader adds its clock and settings (node/replica/ordering.go), because nothing local may influence
 //     the outcome. Writes that arrive before a batch is committed form the next one, so batches grow with the load, without a timer.
 //  5. The leader encodes a record once, and the same bytes go to all followers and logs (zab/broadcast.go). A server acknowledges only
 //     what it has synced, and one sync covers all waiting records (node/engine/log_writer.go). A majority commits the record.
 //  6. Every server applies it with the same code (tree/apply.go), which now checks it against the tree. So the leader needs no
 //     speculative state, and a write that fails here has been committed like any other.
-//  7. The server that received it finds the connection by the request number, and encodes the reply (complete). A connection whose
+//  7. The server that received it finds the connection by the request number, and encodes the reply. A connection whose
 //     write has an unknown outcome is closed instead, because any error code would claim that the write had no effect.
 //
-// Until its reply, a write counts against three limits, which complete releases: Request.Large against the memory for large requests,
+// Until its reply, a write counts against three limits, which the reply releases: Request.Large against the memory for large requests,
 // Request.InFlight against the server's writes in flight, and Request.BodyBytes against the connection's window, which keeps a bulk
 // writer from delaying others. backpressure.go lists the waits that these limits cause.
 
@@ -96,7 +96,7 @@ func (c *Conn) encodeQueuedWrites() {
 	}
 }
 
-// encodeWrite assigns a number to a write, and adds its transaction to c.pending, which submit passes to the event loop. mu
+// encodeWrite assigns a number to a write, and adds its transaction to c.pending, which submitWrites passes to the event loop. mu
 // is held.
 func (c *Conn) encodeWrite(r *pipeline.Request, body []byte) {
 	if c.terms.local && c.s.opt.LocalSessions.Upgrade && tree.CreatesEphemeral(r.Op, body) {

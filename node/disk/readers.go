@@ -13,7 +13,7 @@ import (
 )
 
 // A removed file keeps its space for as long as it is open. A scrub or a transfer can keep a snapshot open for minutes, so they
-// open it through the type readers, which can close it under them (rule removal-frees-space).
+// open it through the type snapshotReaders, which can close it under them (rule removal-frees-space).
 
 // errSpaceNeeded is the error of a read after readers.closeOneUnlinked has closed the file.
 var errSpaceNeeded = fmt.Errorf("the snapshot was removed, and the disk needs its space: %w", fs.ErrNotExist)

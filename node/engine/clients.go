@@ -20,7 +20,7 @@ type Clients interface {
 	// SetMode changes which clients are served. If the argument 'gracefully' is set, connections deliver their pending
 	// replies before they close.
 	SetMode(mode state.Mode, gracefully bool)
-	// ShedLoad sheds load: it closes some connections, because the machine has run out of file descriptors or memory. It
+	// ShedLoad closes some connections, because the machine has run out of file descriptors or memory. It
 	// returns how many it closed.
 	ShedLoad() int
 	// SweepTimeouts is called periodically. It returns the sessions whose clients were active.

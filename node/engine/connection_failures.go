@@ -125,7 +125,7 @@ func (e *Engine) RoleReason() string {
 	return joinReasons(refusing, e.why, e.whyNotDialingMembers(), problem)
 }
 
-// RefusalCode returns why the cluster gives this server no data, if Why has such a reason. Only the event loop may call it.
+// RefusalCode returns why the cluster gives this server no data, if RoleReason has such a reason. Only the event loop may call it.
 func (e *Engine) RefusalCode() (code refusal.Code) {
 	if e.WasRemoved() {
 		return refusal.NotAMember

@@ -107,7 +107,7 @@ func (f Faults) SessionTimeout() time.Duration {
 const delayedMax = 20_000
 
 // delayed is a message that is held back. Later messages of its link in the same direction wait too, unless isKeepAlive
-// or overtakes lets them pass.
+// or mayOvertake lets them pass.
 type delayed struct {
 	due time.Time
 	m   zab.Message
@@ -231,7 +231,7 @@ type Injector struct {
 	synced  sync.Map // by link: the last zxid of the follower's recovery; set once the leader has sent up_to_date
 }
 
-// New returns an injector in front of an event loop. Join adds the transport.
+// New returns an injector in front of an event loop. SetTransport adds the transport.
 func New(f Faults, h peer.Handler) *Injector {
 	i := &Injector{loop: h, current: f}
 	i.in = delayQueue{links: make(map[zab.LinkID][]delayed), pass: func(id zab.LinkID, m []zab.Message) {

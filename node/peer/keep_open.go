@@ -9,7 +9,7 @@ const kindKeepOpen = 34
 const KeepOpenEvery = silenceMax / 2
 
 // SendKeepAlive keeps a peer from closing an election connection that carries no heartbeats. Such a connection still serves
-// Ask, and shows the peer that this server runs.
+// Request, and shows the peer that this server runs.
 func (t *Transport) SendKeepAlive(to zxid.ServerID) {
 	if s := t.roster.Load().senders[to]; s != nil {
 		s.queueRequestFrame(kindKeepOpen, 0, nil) // a full queue keeps the connection open too

@@ -14,7 +14,7 @@ import (
 //
 // A link uses up to three goroutines: the reader, which also sets up and closes the link; the writer; and one for the
 // disk while a snapshot is transferred. The goroutine that sends a small message may also write it to the socket
-// itself, without waking the writer; see push.
+// itself, without waking the writer; see trySendQueued.
 type link struct {
 	t            *Transport
 	id           zab.LinkID

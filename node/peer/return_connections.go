@@ -13,7 +13,7 @@ import (
 // other, and Options.CheckHello decides whether to accept it.
 //
 // Whoever opens a return connection gets the messages for the number that it claims. So a server uses one only for a
-// peer that has no address (no Places), and always dials a peer that has one
+// peer that has no address (no Addresses), and always dials a peer that has one
 // (design note "A backup opens its own connections").
 
 // serveWithReturnConnection is like electionSender.serve, but for a peer that waits for a return connection. It keeps the return

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// This file handles deliberate changes of the leader: a called election, a leadership transfer (TransferLeadership in the
+// This file handles deliberate changes of the leader: a called election, a leadership transfer (HandOver in some
 // exported names), a full or stuck disk, and a server that is stopping. Transfers by priority are in priority.go.
 
 const (

@@ -49,7 +49,7 @@ const outboxKeptBytesMax = 4 << 20
 // Waiters are the clients whose transactions a Replica keeps until they are applied.
 type Waiters interface {
 	// IsAwaited reports whether a client still waits for txn. The replica asks only about transactions that it has not
-	// sent yet, or that are known to be lost, so no leader can have them. It drops txn if the result is false. Awaited
+	// sent yet, or that are known to be lost, so no leader can have them. It drops txn if the result is false. IsAwaited
 	// must then also return false for all later transactions of that connection.
 	IsAwaited(txn *tree.Transaction) bool
 	// AbandonWrite closes the connection of a transaction whose fate cannot be known.

@@ -102,7 +102,7 @@ type Replica struct {
 	// succession holds the results of probing the links between the other voters. Only FaultTolerance uses them.
 	succession linkprobe.Links
 	// transferPending is set if a leadership transfer has made the broadcast lead or follow without the election's
-	// advice. The broadcast then has more outputs, which exchange must fetch.
+	// advice. The broadcast then has more outputs, which exchangeWithElection must fetch.
 	transferPending bool
 	// electionCall is zero unless this server leads.
 	electionCall electionCall

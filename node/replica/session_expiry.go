@@ -27,7 +27,7 @@ type sessionTracker struct {
 	// used only for logging.
 	silences map[uint64]clock.Millis
 
-	// lastScanned is the last session that expiry.scan has reached. The field 'scanned' is set once it has reached all
+	// lastScanned is the last session that the scan has reached. The field 'scanned' is set once it has reached all
 	// sessions.
 	lastScanned uint64
 	scanned     bool

@@ -15,7 +15,7 @@ type migrator struct {
 	statusKnown bool // the field 'status' comes from the cluster's reply to the last request
 	status      wire.MirrorResponse
 	copyID      int64
-	filled      int  // how many steps of fill() are complete for this copy
+	filled      int  // how many steps of nextInitialCopyRequest are complete for this copy
 	finishing   bool // the cluster may have taken over
 	killed      bool // it has begun to put another cluster in charge, and will not undo that
 }

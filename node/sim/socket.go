@@ -218,7 +218,7 @@ func (sock *socket) stopReading(us int64) {
 
 // closeAtServer closes the server's socket. If the client has sent anything that the server has not read, or sends anything
 // later, the system resets the connection, and drops what it has not delivered. A simulated client could send at any
-// moment, so shut always drops the undelivered bytes.
+// moment, so closeAtServer always drops the undelivered bytes.
 func (sock *socket) closeAtServer() {
 	sock.closed = true
 	sock.reset = sock.undelivered > 0

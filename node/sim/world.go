@@ -22,7 +22,7 @@ type World struct {
 	network       *network
 	servers       []*server
 	clients       []*client
-	others        []*client       // clients with special users (see the type user), which do not use clientModel
+	others        []*client       // clients with special users (see the type workload), which do not use clientModel
 	sessionHolder *client         // the client in the field 'others' that only holds a short session; may be nil
 	tables        []table         // the node tables that operators have written
 	puller        *backupWorkload // nil unless the run has a backup

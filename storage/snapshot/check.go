@@ -29,7 +29,7 @@ func CheckHeaderAndTrailer(fsys vfs.FS, dir, name string) error {
 }
 
 // VerifyChecksums reads about the given number of bytes and verifies their checksums, without decompressing them. It returns how
-// many bytes it has read, which is 0 at the end of a valid file. Skip is much faster than Read. After a call of VerifyChecksums,
+// many bytes it has read, which is 0 at the end of a valid file. It is much faster than Read. After a call of VerifyChecksums,
 // Read cannot be used.
 func (r *Reader) VerifyChecksums(size int64) (read int64, err error) {
 	b := &r.blocks

@@ -116,7 +116,7 @@ var errNoOutcome = errors.New("the kernel returned no result for a sync")
 var errNotSubmitted = errors.New("asynchronous syncs are not supported")
 
 // fsync makes fd's content durable. After any error except errNotSubmitted it is unknown what is
-// durable, and the ring must not be reused.
+// durable, and the context must not be reused.
 func (r *aioContext) fsync(fd uintptr) error {
 	r.request = iocb{opcode: iocbCmdFdsync, fd: uint32(fd), options: iocbFlagResfd, eventfd: r.eventfd}
 	r.batch[0] = &r.request

@@ -12,7 +12,7 @@ import (
 )
 
 // IsUnlinked reports whether the given name no longer leads to the given open file or lock, because the file was deleted,
-// moved or replaced. Writes to such a file succeed, but are lost when the process ends. Unlinked returns false if it
+// moved or replaced. Writes to such a file succeed, but are lost when the process ends. It returns false if it
 // cannot tell. A File that wraps another File must have a method Unwrap that returns the inner one.
 func IsUnlinked(open io.Closer, name string) bool {
 	switch f := open.(type) {

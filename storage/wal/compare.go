@@ -20,7 +20,7 @@ type Position struct {
 }
 
 // SegmentBaseZxids returns the bases of all segment files in a directory, oldest first. A base is the zxid before a segment's
-// first record. Bases opens no file.
+// first record. It opens no file.
 func SegmentBaseZxids(fsys vfs.FS, dir string) (bases []zxid.Zxid, err error) {
 	names, err := segmentNames(fsys, dir)
 	for _, name := range names {

@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// rebuildBatch is how much of a segment rebuild copies with one write.
+// rebuildBatch is how much of a segment copySegmentThrough copies with one write.
 const rebuildBatch = 1 << 20
 
 // copySegmentThrough copies the records of src up to and including z into a new segment with the same base, but does not install

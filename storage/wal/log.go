@@ -354,7 +354,7 @@ func (l *Log) LastZxid() zxid.Zxid {
 	return l.last
 }
 
-// LastChainHash returns the chain at Last.
+// LastChainHash returns the chain hash at LastZxid.
 func (l *Log) LastChainHash() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

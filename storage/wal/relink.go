@@ -73,7 +73,7 @@ func errUnlinked(name string) error {
 // log's directory if that is missing. The segment counts as damaged, because older segments may have been deleted too,
 // and only a snapshot can replace them. As with Append, the log stays usable if the disk is full.
 //
-// Relink replaces any file that now has the segment's name, so the caller must first check that WasReplacedOnDisk returns
+// It replaces any file that now has the segment's name, so the caller must first check that WasReplacedOnDisk returns
 // false.
 func (l *Log) RecreateActiveSegment() error {
 	old := l.active()

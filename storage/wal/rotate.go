@@ -90,9 +90,9 @@ func (l *Log) beginSegment(h header) (*segment, error) {
 
 // installSegment makes a segment durable, and then atomically part of the log. If the log has a segment with the same base, s
 // replaces it. The directory is fsynced before any record in the segment can be acknowledged
-// (rule durable-before-heard). If install fails, it closes the segment's file.
+// (rule durable-before-heard). If it fails, it closes the segment's file.
 //
-// Replacing a segment loses nothing: the old segment either has no records (rotate), or was copied into s (rebuild), or
+// Replacing a segment loses nothing: the old segment either has no records (rotate), or was copied into s (copySegmentThrough), or
 // is being discarded by TruncateAfter or ResetTo.
 func (l *Log) installSegment(s *segment) error {
 	err := s.f.Sync()
@@ -110,7 +110,7 @@ func (l *Log) installSegment(s *segment) error {
 }
 
 // withoutSpareName replaces the name of a spare file in an error by the log's directory. An open segment reports errors
-// under the name with which it was opened, but install has renamed the file since, so that name would mislead.
+// under the name with which it was opened, but installSegment has renamed the file since, so that name would mislead.
 func withoutSpareName(err error) error {
 	failed, ok := err.(*fs.PathError) //nolint:errorlint // the text of a wrapped error can no longer change
 	if !ok || !strings.HasPrefix(filepath.Base(failed.Path), sparePrefix) {

@@ -59,7 +59,7 @@ func (c *client) Forward([]byte, []string) {}
 func (c *client) StopForwarding()          {}
 
 // sendRequests passes requests to the server, whose event loop then steps if it was woken. The log writers do not run until
-// finish is called.
+// awaitReplies is called.
 func (c *client) sendRequests(requests []byte, count int) {
 	c.unread = requests
 	c.waiting += count

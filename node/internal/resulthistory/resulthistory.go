@@ -6,7 +6,7 @@
 //
 //   - A History is only in memory, and not part of the replicated state. It begins after a zxid, its floor, and must be
 //     told of every later transaction.
-//   - Receipts returns all results that are asked for, or none. Only EncodeIfAuthorized reveals their content, and only to a client
+//   - ResultsAfter returns all results that are asked for, or none. Only EncodeIfAuthorized reveals their content, and only to a client
 //     that has the writer's identities.
 //   - A nil History remembers nothing. The lock of the state guards a History.
 package resulthistory

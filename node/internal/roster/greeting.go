@@ -17,7 +17,7 @@ type Hello struct {
 	Server      zxid.ServerID
 	Incarnation zab.Incarnation
 	Run         uint64 // see NewRunID
-	// Progress is the result of the function Progress.
+	// Progress is the result of the function DurableProgress.
 	Progress zxid.Zxid
 	// VotesAsOf is the newest committed configuration in which the sender knows that it has a vote, or 0.
 	VotesAsOf zxid.Zxid
@@ -94,7 +94,7 @@ func (r *Roster) checkIdentity(c *incomingPeer) error {
 }
 
 // decide returns the verdict for a server that has passed checkIdentity. If the server is not a member, it also returns
-// its GuestPass as a guest. It changes nothing.
+// its pass as a guest. It changes nothing.
 func (r *Roster) decide(c *incomingPeer) (verdict Verdict, pass *GuestPass, err error) {
 	verdict.MayReplaceLost = r.mayReplaceLostVoter(c.Hello, &c.claimed)
 	verdict.Moved = c.moved

@@ -109,7 +109,7 @@ func (r *Roster) NoteConnected(at Endpoint) {
 	}
 }
 
-// unlistedCaller is the last server that got a UnknownClusterError, and is not in the node table.
+// unlistedCaller is the last server that got an UnknownClusterError, and is not in the node table.
 type unlistedCaller struct {
 	address         string
 	sweepsSinceCall int

@@ -68,7 +68,7 @@ type Roster struct {
 
 // server is the record of one server number.
 type server struct {
-	// relation is changed only by apply.
+	// relation is changed only by applyEvent.
 	relation Relation
 	// pass is valid while the relation is Guest or AddedGuest.
 	pass GuestPass

@@ -65,7 +65,7 @@ type State struct {
 	// RecordsChosen is set if an operator has set Settings.Records explicitly. That limit then counts transactions, as
 	// ZooKeeper's snapCount does.
 	RecordsChosen bool
-	Stretch       LogSize // see the function Stretch; a field is 0 if long values must not raise that limit
+	Stretch       LogSize // see MaxLogSize; a field is 0 if long values must not raise that limit
 	// Saved is the tree when the last snapshot began. The rule counts these znodes and not the current ones, because
 	// otherwise a tree that gains a znode with each record would never reach its limit.
 	Saved TreeSize

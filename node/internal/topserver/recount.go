@@ -36,7 +36,7 @@ func newRowSet(ids []uint64) rowSet {
 
 func (set rowSet) contains(key string) bool { return len(set) == 0 || set[idOf(key)] }
 
-// recountAnswer returns the answer to a recount of these rows. If m is nil, the HandlePeerRequest holds an error.
+// recountAnswer returns the answer to a recount of these rows. If m is nil, the Answer holds an error.
 func (m *measurement) recountAnswer(ids []uint64) *top.Answer {
 	if m == nil {
 		return busyAnswer()

@@ -1,6 +1,6 @@
 // Package usage names the parts of a server's memory that clients can make grow, and holds the rules that follow from their limits.
 //
-// Contract. The package measures nothing: the caller passes the bytes. Reconnects has its own lock, which may be taken while any
+// Contract. The package measures nothing: the caller passes the bytes. MaxReconnectThresholds has its own lock, which may be taken while any
 // other is held.
 package usage
 

@@ -9,7 +9,7 @@
 //   - One write of any size always fits.
 //   - The latency on an idle cluster (IdleWriteLatency) is never measured with a write that has waited for another. So windows
 //     cannot move their own target.
-//   - The caller guards a Window with a lock, and only the event loop calls Complete. Baseline and FsyncTime need no lock.
+//   - The caller guards a Window with a lock, and only the event loop calls Complete. IdleWriteLatency and FsyncTime need no lock.
 package window
 
 import (

@@ -19,7 +19,7 @@ type Ports struct {
 	clients map[string]*socket.Listener
 }
 
-// reserve opens the ports of a row at the given host. If another program has taken a port since it was chosen, hold picks
+// reserve opens the ports of a row at the given host. If another program has taken a port since it was chosen, it picks
 // a free port and updates the row. If the ports are required, because the user has named them, it returns an error
 // instead.
 func (h *Ports) reserve(own *config.Row, host string, required bool) error {

@@ -61,7 +61,7 @@ func (s *StatefulSet) BootstrapTable(ctx context.Context, c *config.Config, t *c
 
 // withPods returns a copy of the table with a row for each of the given number of pods, as if its file listed them.
 func withPods(t *config.Table, set string, pods int) *config.Table {
-	listed := slices.DeleteFunc(slices.Clone(t.Rows), func(r config.Row) bool { return r.Line == 0 }) // see addPod
+	listed := slices.DeleteFunc(slices.Clone(t.Rows), func(r config.Row) bool { return r.Line == 0 }) // see AddRowForNewPod
 	if len(listed) == 0 {
 		return t
 	}

@@ -264,7 +264,7 @@ func (p *clientPort) run() {
 }
 
 // answerWordOrTimeOut answers a four-letter word, or gives up on a connection that sends nothing. In both cases it returns true, and
-// the caller closes the connection. If the connection begins with a client's request instead, answer returns false and
+// the caller closes the connection. If the connection begins with a client's request instead, it returns false and
 // leaves the request unread.
 func (p *clientPort) answerWordOrTimeOut(c net.Conn) bool {
 	if c.SetDeadline(time.Now().Add(firstBytesTimeout)) != nil {

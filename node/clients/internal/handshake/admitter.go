@@ -147,7 +147,7 @@ func (a *Admitter) mayConnectToMirror(req *wire.ConnectRequest, who *identity.Cl
 
 // isSessionOfThisCluster reports whether a session began in this cluster, and not in the one that it copies. The first byte of
 // zabkeeper's session ids is 0, except for local sessions. In ZooKeeper's ids, that byte is the number of a server.
-// That number can be 0 too, so isSessionOfThisCluster also looks the session up in the tree.
+// That number can be 0 too, so it also looks the session up in the tree.
 func (a *Admitter) isSessionOfThisCluster(session uint64) bool {
 	if !tree.IsLocalSession(session) && session>>56 != 0 {
 		return false

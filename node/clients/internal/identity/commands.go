@@ -36,7 +36,7 @@ func (a *Authorizer) AuthorizeAdmin(scheme string, credentials []byte, from *aut
 }
 
 func (a *Authorizer) checkCommandAccess(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
-	// Exempt the super user from the required logins. A request carries only one login, so it cannot also have a HandleSASL
+	// Exempt the super user from the required logins. A request carries only one login, so it cannot also have a SASL
 	// login.
 	if auth.IsSuperUser(ids) {
 		return a.admit(auth.Connect, from, ids)
@@ -132,7 +132,7 @@ func (c *Client) PathRedactor() PathRedactor {
 
 // RedactPath returns path, cut off with an ellipsis at the first name that the client could not list itself. For an operator,
 // the ACLs hide no name. But names that the access rules hide from anonymous clients are cut off even for an operator,
-// because the web page sends its four-letter words as an operator. Show locks the state.
+// because the web page sends its four-letter words as an operator. RedactPath locks the state.
 func (v PathRedactor) RedactPath(path string) string {
 	anonymous := v.authorizer.Rules().Guard(nil)
 	v.authorizer.state.RLock()

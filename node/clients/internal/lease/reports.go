@@ -75,7 +75,7 @@ func (r *SessionReports) DiscardUnconfirmed() {
 }
 
 // RenewLease extends a lease by the confirmed reports. hasSession tells whether the transaction that creates or attaches the
-// session has been applied. Renew returns false if the reports were confirmed only after the lease had expired.
+// session has been applied. RenewLease returns false if the reports were confirmed only after the lease had expired.
 func (r *SessionReports) RenewLease(l *Lease, hasSession bool) (inTime bool) {
 	from := l.from.Load()
 	if from == 0 {

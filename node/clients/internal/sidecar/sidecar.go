@@ -93,7 +93,7 @@ func (c *Conn) MayResumeSession(session uint64) bool {
 	return complete
 }
 
-// missedRepliesAfterAttach is like the method receipts, but for a connection that already has the session.
+// missedRepliesAfterAttach is like missedReplies, but for a connection that already has the session.
 func (c *Conn) missedRepliesAfterAttach(session uint64) (receipts []resulthistory.Receipt, complete bool) {
 	_, before := c.parts.State.Current().Results.AttachZxids(session)
 	return c.missedReplies(session, before)
@@ -219,10 +219,10 @@ func (c *Conn) ForbidResume() (sent bool) {
 	return true
 }
 
-// PinToThisServer ties the connection to this server if the connection has state that only this server knows. Bind takes the bytes
+// PinToThisServer ties the connection to this server if the connection has state that only this server knows. It takes the bytes
 // that the socket is about to get, and returns the bytes to send instead. If there is such state, these begin with a
 // notice that the connection must stay. So the notice always precedes the reply or event that has caused the state.
-// Bind needs no lock on the replicated state.
+// It needs no lock on the replicated state.
 func (c *Conn) PinToThisServer(next []byte) []byte {
 	if !c.accepted || c.bound {
 		return next

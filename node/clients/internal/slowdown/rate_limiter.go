@@ -51,7 +51,7 @@ const (
 	restoringMax = 8
 )
 
-// NewRateLimiter returns the pace of a client.
+// NewRateLimiter returns the rate limiter of a client.
 func NewRateLimiter(table *Table, who *identity.Client, now func() time.Duration) RateLimiter {
 	return RateLimiter{table: table, who: who, now: now}
 }

@@ -44,7 +44,7 @@ func save(dir string, loaded Loaded) (snapshot.Info, error) {
 	if err := fsys.MkdirAll(folder); err != nil {
 		return snapshot.Info{}, err
 	}
-	info, err := disk.WriteState(fsys, folder, loaded.State)
+	info, err := disk.WriteStateSnapshot(fsys, folder, loaded.State)
 	if err != nil {
 		return info, err
 	}
@@ -71,7 +71,7 @@ type Loaded struct {
 	// Missing is set if Read has found that later transactions were archived, and that their files are lost.
 	Missing error
 	// LastChange is zero unless it comes after the snapshot from which the state was read.
-	LastChange disk.Change
+	LastChange disk.PersistentChange
 	// Chosen is the backup that Read has taken as the newest of a folder, and Others is the number of the rest.
 	Chosen string
 	Others int
@@ -253,7 +253,7 @@ func (s source) load(until moment) (result Loaded, times timeline, err error) {
 		if until.precedes(info.Zxid, times.snapshots[i]) {
 			continue
 		}
-		state, err := disk.ReadState(vfs.OS{}, folder, info.Name, tree.OneByOne)
+		state, err := disk.ReadSnapshotState(vfs.OS{}, folder, info.Name, tree.OneByOne)
 		if formats.IsUnknown(err) {
 			return result, times, err
 		}
@@ -304,10 +304,10 @@ func (l *Loaded) replay(from source, until moment) error {
 		if isDated {
 			l.At = at
 		}
-		if err := disk.CheckFormat(r); err != nil {
+		if err := disk.CheckRecordFormatSupported(r); err != nil {
 			return err
 		}
-		l.LastChange.Apply(l.State, r)
+		l.LastChange.ApplyAndTrack(l.State, r)
 		if err := l.Err(); err != nil {
 			return err
 		}

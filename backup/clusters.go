@@ -158,7 +158,7 @@ func (f *Folder) withSnapshot(ctx context.Context, backup Kept, fn func(state *r
 		return err
 	}
 	// Ignore read errors: damage to this backup may be the reason why a different one was restored.
-	if state, err := disk.ReadState(vfs.OS{}, filepath.Join(dir, snapshotDir), snapshot.Name(backup.Zxid), tree.OneByOne); err == nil {
+	if state, err := disk.ReadSnapshotState(vfs.OS{}, filepath.Join(dir, snapshotDir), snapshot.Name(backup.Zxid), tree.OneByOne); err == nil {
 		fn(state, dir)
 	}
 	return nil

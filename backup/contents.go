@@ -29,7 +29,7 @@ func Fill(t *tree.Tree, sessions bool, to zookeeper.Receiver) error {
 // ZooKeeper writes a state as the data directory of a ZooKeeper. ZooKeeper derives a session's password from the
 // session's id, so only sessions that a ZooKeeper has created survive. The other sessions end, and their ephemeral
 // znodes are left out.
-func ZooKeeper(dir string, s *replica.State) error { return zkfiles.Write(dir, contents(s)) }
+func ZooKeeper(dir string, s *replica.State) error { return zkfiles.CreateDataDir(dir, contents(s)) }
 
 // Snapshot writes a state as a snapshot file of ZooKeeper. It keeps the same sessions as the function ZooKeeper does.
 func Snapshot(w io.Writer, s *replica.State) error { return zkfiles.WriteSnapshot(w, contents(s)) }

@@ -145,7 +145,7 @@ func (t epochTracker) after(records []record.Record) (_ epochTracker, files []st
 		if t.last.ID != 0 {
 			continue
 		}
-		if t.last.ID = lineage.EpochIDOf(r); t.last.ID != 0 {
+		if t.last.ID = lineage.EpochIDAssignedBy(r); t.last.ID != 0 {
 			files = append(files, hasFile(t.last))
 		}
 	}

@@ -50,12 +50,12 @@ func (h *history) elect(id lineage.ID) *history {
 	if id == 0 {
 		return h
 	}
-	return h.transaction(lineage.EpochIDMulti(h.newest().Tree, epoch, id))
+	return h.transaction(lineage.EncodeAddEpochIDMulti(h.newest().Tree, epoch, id))
 }
 
 // restore notes in the list of epochs that the tree was replaced by that of another history.
 func (h *history) restore(source *history) *history {
-	list := lineage.Read(h.newest().Tree)
+	list := lineage.ReadEpochList(h.newest().Tree)
 	list.Replaced, list.Source = h.Applied(), source.newest().TreeHistory()
 	set := wire.SetDataRequest{Path: []byte(lineage.Path), Data: list.Bytes(), Version: -1}
 	return h.transaction(wire.AppendMultiEnd(set.Append(wire.AppendMultiOp(nil, wire.OpSetData))))

@@ -114,7 +114,7 @@ func (f *Folder) describe(ctx context.Context, name string, files map[string]obj
 		}
 	}
 	if backup.continuous && f.bucket == nil {
-		last, _ := wal.LastRecord(vfs.OS{}, filepath.Join(f.dir, name, logDir)) // Read reports a log that is unreadable
+		last, _ := wal.LastReadableZxid(vfs.OS{}, filepath.Join(f.dir, name, logDir)) // Read reports a log that is unreadable
 		backup.end = max(backup.end, last)
 	}
 	// An archive writes such a file before the record that it names.

@@ -45,7 +45,7 @@ func (o *Outcomes) Next(r record.Record) *tree.Result {
 			continue
 		}
 		// Skip a snapshot that cannot be read, because a running server removes its old snapshots.
-		if s, err := disk.ReadState(vfs.OS{}, o.folder, info.Name, tree.OneByOne); err == nil {
+		if s, err := disk.ReadSnapshotState(vfs.OS{}, o.folder, info.Name, tree.OneByOne); err == nil {
 			o.use(s)
 			if !o.continues(r) {
 				o.state = nil
@@ -62,6 +62,6 @@ func (o *Outcomes) Next(r record.Record) *tree.Result {
 }
 
 func (o *Outcomes) continues(r record.Record) bool {
-	return o.state != nil && r.Zxid.Follows(o.state.Zxid) && disk.CheckFormat(r) == nil &&
+	return o.state != nil && r.Zxid.Follows(o.state.Zxid) && disk.CheckRecordFormatSupported(r) == nil &&
 		record.NextChain(o.state.Chain, r.Zxid, r.Kind, r.Body()) == r.Chain
 }

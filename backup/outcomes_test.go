@@ -33,7 +33,7 @@ func TestOutcomesBeginAfterTheOldestSnapshot(t *testing.T) {
 			continue
 		}
 		require.NoError(t, (vfs.OS{}).MkdirAll(filepath.Join(dir, snapshotDir)))
-		_, err = disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshotDir), state)
+		_, err = disk.WriteStateSnapshot(vfs.OS{}, filepath.Join(dir, snapshotDir), state)
 		require.NoError(t, err)
 	}
 	outcomes := NewOutcomes(dir)

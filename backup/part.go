@@ -98,9 +98,9 @@ func (s source) records(fn func(record.Record) error) (base zxid.Zxid, err error
 	if len(parts) > 0 {
 		return parts[0].after, eachOfParts(dir, parts, fn)
 	}
-	inspect := wal.InspectAll
+	inspect := wal.ForEachRecord
 	if s.committed {
-		inspect = wal.Inspect
+		inspect = wal.ForEachCommittedRecord
 	}
 	base, _, err = inspect(vfs.OS{}, dir, fn)
 	return base, err

@@ -40,7 +40,7 @@ func eachPast(list ...past) iter.Seq2[past, error] {
 
 // applyKnown applies a record, unless only a later version understands it. The results are nil if it is no transaction.
 func applyKnown(s *replica.State, r record.Record) (*tree.Transaction, *tree.Result, error) {
-	if err := disk.CheckFormat(r); err != nil {
+	if err := disk.CheckRecordFormatSupported(r); err != nil {
 		return nil, nil, err
 	}
 	txn, res := s.Apply(r, nil)
@@ -130,7 +130,7 @@ func readSnapshot(dir string, z zxid.Zxid) (*replica.State, error) {
 	if z == 0 {
 		return replica.NewState(), nil
 	}
-	return disk.ReadState(vfs.OS{}, filepath.Join(dir, snapshotDir), snapshot.Name(z), tree.OneByOne)
+	return disk.ReadSnapshotState(vfs.OS{}, filepath.Join(dir, snapshotDir), snapshot.Name(z), tree.OneByOne)
 }
 
 // errMissing says that a log does not reach back to the state that it should continue.

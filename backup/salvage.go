@@ -47,7 +47,7 @@ func (l *Loss) String() string {
 }
 
 // IsNone reports whether every transaction was saved, beyond doubt.
-func (l *Loss) IsNone() bool { return l.onDisk().IsNone() }
+func (l *Loss) IsNone() bool { return l.onDisk().NothingLost() }
 
 func (l *Loss) lost() string {
 	if l.LastAt.IsZero() {

@@ -38,7 +38,7 @@ func hundredWrites(t *testing.T, snapshotAt int) (dir string, offsets []int64) {
 		offsets = append(offsets, log.Bytes())
 		require.NoError(t, log.Append([]record.Record{r}))
 		if state.Apply(r, nil); i == snapshotAt && i > 0 {
-			_, err = disk.WriteState(vfs.OS{}, filepath.Join(dir, snapshotDir), state)
+			_, err = disk.WriteStateSnapshot(vfs.OS{}, filepath.Join(dir, snapshotDir), state)
 			require.NoError(t, err)
 		}
 	}

@@ -71,7 +71,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{n}
-	for began := time.Now(); !n.Serving(); {
+	for began := time.Now(); !n.ServesReadWrite(); {
 		select {
 		case <-n.Done():
 			return nil, fmt.Errorf("the server ended: %w", n.Close())

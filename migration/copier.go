@@ -181,7 +181,7 @@ func (c *Copier) Load(dir *zkfiles.Directory, found *zkfiles.LoadSummary) error 
 	if _, err := c.begin(); err != nil {
 		return err
 	}
-	if err := c.load(false, found.Zxid, func() error { return dir.Read(found, c) }); err != nil {
+	if err := c.load(false, found.Zxid, func() error { return dir.ReadVerified(found, c) }); err != nil {
 		return fmt.Errorf("the import failed, and the cluster does not serve clients; fix this and import again: %w", err)
 	}
 	return nil

@@ -104,7 +104,7 @@ func TestAdminCommandsOfACluster(t *testing.T) {
 	for i, n := range c.nodes {
 		ask := func(command string) (answer map[string]any) {
 			w := httptest.NewRecorder()
-			n.Commands("/commands", monitor.Trees{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/commands/"+command, nil))
+			n.AdminCommandHandler("/commands", monitor.Trees{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/commands/"+command, nil))
 			if err := json.Unmarshal(w.Body.Bytes(), &answer); err != nil || answer["error"] != nil {
 				t.Fatalf("%s: %v: %s", command, err, w.Body)
 			}

@@ -36,7 +36,7 @@ func TestBrokenInvariantEndsProcess(t *testing.T) {
 			l := loop{engine: n.engine, host: n.host, signal: make(chan struct{}, 1), open: true}
 			defer func() { // a link delivers what it has received when it ends
 				n.engine.Post(func() { n.state.Lock() })
-				l.wake(true)
+				l.stepInlineOrSignal(true)
 			}()
 			n.engine.Post(func() {
 				n.state.Lock() // and does not release it

@@ -14,7 +14,7 @@ func (n *Node) measureAuditLog(space func(string) diskspace.Space) diskspace.Aud
 		file = diskspace.AuditFile{Bytes: info.Size(), Disk: space(path)}
 	}
 	n.auditFile.Store(&file)
-	n.disk.SpaceGauge().RequestPurgeForAuditLog(file)
+	n.disk.SpaceGauge().UpdateAuditPurgeRequest(file)
 	return file
 }
 

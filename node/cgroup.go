@@ -54,9 +54,9 @@ func (n *Node) limitSocketBuffers(memory resources.MemoryLimit) {
 // softLimitInterval is how often the tree is compared with memory.high.
 const softLimitInterval = 5 * time.Second
 
-// watchCgroupMemoryHigh warns whenever the tree becomes too large for the cgroup's memory.high. The tree's default memory
-// limit does not keep it from growing that large. watchCgroupMemoryHigh returns when the server stops.
-func (n *Node) watchCgroupMemoryHigh(memory resources.MemoryLimit) {
+// warnWhenTreeExceedsMemoryHigh warns whenever the tree becomes too large for the cgroup's memory.high. The tree's default memory
+// limit does not keep it from growing that large. warnWhenTreeExceedsMemoryHigh returns when the server stops.
+func (n *Node) warnWhenTreeExceedsMemoryHigh(memory resources.MemoryLimit) {
 	fits := memoryAfterOverhead(memory.Bytes)
 	if !n.startsStandalone() {
 		fits /= 2

@@ -32,7 +32,7 @@ func TestWarningOfATreeTooLargeForTheSoftLimit(t *testing.T) {
 		n := &Node{log: zerolog.New(&log), state: state.New(current), stop: make(chan struct{})}
 		n.opt.Members = make([]engine.Member, test.members)
 		close(n.stop)
-		n.watchCgroupMemoryHigh(resources.MemoryLimit{Bytes: test.trees * current.Tree.Bytes()})
+		n.warnWhenTreeExceedsMemoryHigh(resources.MemoryLimit{Bytes: test.trees * current.Tree.Bytes()})
 		require.Equal(t, test.warns, strings.Contains(log.String(), "too large for memory.high"), "%+v", test)
 	}
 }

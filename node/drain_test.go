@@ -26,7 +26,7 @@ func TestDrainedLeaderReportsItsState(t *testing.T) {
 	n.Drain()
 	n.Drain()
 	ready := httptest.NewRecorder()
-	n.monitor.Handler().ServeHTTP(ready, httptest.NewRequest(http.MethodGet, "/readyz", nil))
+	n.monitor.MetricsAndHealthHandler().ServeHTTP(ready, httptest.NewRequest(http.MethodGet, "/readyz", nil))
 	if ready.Code != http.StatusServiceUnavailable || !strings.Contains(ready.Body.String(), "this server is stopping") {
 		t.Errorf("/readyz: %d %s", ready.Code, ready.Body)
 	}
@@ -34,6 +34,6 @@ func TestDrainedLeaderReportsItsState(t *testing.T) {
 		t.Errorf("isro: %s; srvr: %s", isro, srvr)
 	}
 	processes.Eventually(t, "another server leads", func() bool {
-		return slices.ContainsFunc(c.nodes, func(o *Node) bool { return o != n && o.IsLeader() && o.Serving() })
+		return slices.ContainsFunc(c.nodes, func(o *Node) bool { return o != n && o.IsLeader() && o.ServesReadWrite() })
 	})
 }

@@ -118,7 +118,7 @@ func (n *Node) startHTTP() error {
 		return err
 	}
 	n.http = listeners[0].Addr()
-	handler := n.monitor.Handler()
+	handler := n.monitor.MetricsAndHealthHandler()
 	for _, l := range listeners {
 		n.wg.Go(func() { ServeHTTP(l, handler, n.log, n.stop) })
 	}

@@ -2,12 +2,12 @@ package node
 
 import "github.com/zabkeeper/zabkeeper/internal/system/resources"
 
-// raiseLimitForLargeTree raises the default memory limit of the tree if the stored tree already exceeds it. Such a tree may have grown
+// raiseTreeLimitIfExceeded raises the default memory limit of the tree if the stored tree already exceeds it. Such a tree may have grown
 // under a higher default, or without a limit. An upgrade must not stop the writes of a cluster that works (design note "An upgrade
 // keeps the default limits").
-func (n *Node) raiseLimitForLargeTree() {
+func (n *Node) raiseTreeLimitIfExceeded() {
 	bytes := n.state.Current().Tree.Bytes()
-	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, memoryForDefaultLimits(resources.Memory()))
+	limit := limitForLargeTree(bytes, n.opt.TreeBytesMax, memoryWithSoftLimitHeadroom(resources.Memory()))
 	if limit <= n.opt.TreeBytesMax {
 		return
 	}

@@ -28,7 +28,7 @@ func (n *Node) applyMachineLimits() {
 	if n.opt.HistoryBytes == 0 {
 		n.opt.ResultHistoryBytes = 0
 	}
-	n.limitMemory(resources.Memory())
+	n.deriveLimitsFromMemory(resources.Memory())
 	if limit := resources.FitClients(n.opt.ClientsMax, 1); limit != n.opt.ClientsMax {
 		n.opt.ClientsMax = limit
 		n.log.Info().Int("clients", limit).Int("descriptors", resources.Descriptors()).
@@ -36,8 +36,8 @@ func (n *Node) applyMachineLimits() {
 	}
 }
 
-// limitMemory derives the default limits from the server's memory, and logs them.
-func (n *Node) limitMemory(memory resources.MemoryLimit) {
+// deriveLimitsFromMemory derives the default limits from the server's memory, and logs them.
+func (n *Node) deriveLimitsFromMemory(memory resources.MemoryLimit) {
 	const advice = "set GOMEMLIMIT to the memory that this server may use"
 	if memory.Bytes == 0 {
 		n.log.Warn().Msg("cannot read how much memory this machine has, so tree, watches and sessions have no default limits; " + advice)
@@ -72,7 +72,7 @@ func (n *Node) limitHistoryBytes(bytes *int64, of, setting string, memory resour
 // The two trees may fill that memory, because the follower has no clients at that time. A server that is alone never
 // installs a snapshot, so its tree may be larger.
 func setDefaultLimits(o *clients.Limits, memory resources.MemoryLimit, alone bool) {
-	shared := memoryForDefaultLimits(memory)
+	shared := memoryWithSoftLimitHeadroom(memory)
 	switch {
 	case alone:
 		setDefault(&o.TreeBytesMax, defaultTreeLimit(shared))
@@ -103,10 +103,10 @@ func memoryAfterOverhead(memory int64) int64 {
 	return memory - overhead
 }
 
-// memoryForDefaultLimits returns the amount of memory from which the default limits are computed. If the process has a cgroup's
+// memoryWithSoftLimitHeadroom returns the amount of memory from which the default limits are computed. If the process has a cgroup's
 // soft limit (memory.high), the result also includes what the process may use beyond that limit before the OOM killer
 // ends it, up to twice the limit in all. Exceeding a soft limit can nearly stop a server. But existing trees rely on
-// these defaults, so watchCgroupMemoryHigh only warns.
-func memoryForDefaultLimits(memory resources.MemoryLimit) int64 {
+// these defaults, so warnWhenTreeExceedsMemoryHigh only warns.
+func memoryWithSoftLimitHeadroom(memory resources.MemoryLimit) int64 {
 	return memory.Bytes + min(memory.Tolerated, memory.Bytes)
 }

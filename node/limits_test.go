@@ -59,7 +59,7 @@ func TestUnknownMemoryIsLogged(t *testing.T) {
 	} {
 		var log bytes.Buffer
 		n := &Node{log: zerolog.New(&log)}
-		n.limitMemory(memory)
+		n.deriveLimitsFromMemory(memory)
 		if !strings.Contains(log.String(), `"level":"warn"`) || !strings.Contains(log.String(), want) {
 			t.Errorf("%+v: the log lacks a warning with %q:\n%s", memory, want, &log)
 		}

@@ -230,7 +230,7 @@ func TestLocalSessionWithoutUpgrade(t *testing.T) {
 	// It does not survive a restart of its server.
 	c.stop(follower)
 	c.start(follower)
-	processes.Eventually(t, "the server serves again", c.nodes[follower].Serving)
+	processes.Eventually(t, "the server serves again", c.nodes[follower].ServesReadWrite)
 	again := dialRaw(t, c.opts[follower].ClientAddress)
 	if a, ok := again.connect(wire.ConnectRequest{TimeoutMs: 20_000, SessionID: s.SessionID, Password: s.Password[:]}); !ok || a.SessionID != 0 {
 		t.Errorf("after a restart: %+v, %v", a, ok)

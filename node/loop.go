@@ -48,7 +48,7 @@ func (l *loop) run(stop <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open = false
-	l.engine.FinishDiskWork()
+	l.engine.BeginWorkerShutdown()
 }
 
 // step makes one step and reports whether another should follow at once. It releases the lock even if the
@@ -56,13 +56,13 @@ func (l *loop) run(stop <-chan struct{}) {
 func (l *loop) step() (again bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.advance()
+	return l.stepLocked()
 }
 
-// advance makes one step, and reports whether another should follow at once. After a panic in a step it does nothing:
+// stepLocked makes one step, and reports whether another should follow at once. After a panic in a step it does nothing:
 // until the panic has ended the process, other goroutines must not use the half-changed state, or block on its lock. mu
 // is held.
-func (l *loop) advance() (again bool) {
+func (l *loop) stepLocked() (again bool) {
 	if l.stepping {
 		return false
 	}
@@ -87,15 +87,15 @@ func (l *loop) scheduleWakeUp(at time.Duration) {
 	l.alarm.Reset(at - now)
 }
 
-// wake makes the engine run another step. The calling goroutine runs the step itself if three conditions hold: the
+// stepInlineOrSignal makes the engine run another step. The calling goroutine runs the step itself if three conditions hold: the
 // argument is true, the lock is free, and the load is low. In all other cases, the loop's goroutine runs it.
-func (l *loop) wake(now bool) {
-	if !now || l.engine.IsBusy() || !l.mu.TryLock() {
+func (l *loop) stepInlineOrSignal(now bool) {
+	if !now || l.engine.HasDiskBacklog() || !l.mu.TryLock() {
 		l.signalLoop()
 		return
 	}
 	defer l.mu.Unlock()
-	if l.open && l.advance() {
+	if l.open && l.stepLocked() {
 		l.signalLoop()
 	}
 }

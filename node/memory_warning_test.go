@@ -27,7 +27,7 @@ func TestStatusWarnsOfMemory(t *testing.T) {
 		}
 	}
 	metrics := httptest.NewRecorder()
-	n.monitor.Handler().ServeHTTP(metrics, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
+	n.monitor.MetricsAndHealthHandler().ServeHTTP(metrics, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil))
 	if !strings.Contains(metrics.Body.String(), `{client="hidden",key="tree",subtree="/a\\u202eb"}`) {
 		t.Error("the metrics do not hide the client, or do not name the subtree with its character escaped")
 	}

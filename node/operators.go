@@ -23,17 +23,17 @@ func (n *Node) newTopServer() *topserver.Server {
 		State:   n.state,
 		Clients: n.clients,
 		Ask:     ask,
-		Command: func(c *clients.Conn, line string) string { return n.monitor.RunAdminCommand(c, line) },
+		Command: func(c *clients.Conn, line string) string { return n.monitor.RunOperatorCommand(c, line) },
 		InForce: n.opt.InForce,
 		Log:     n.log,
 	})
 }
 
-// Sessions returns what this server knows about sessions, for the web page.
-func (n *Node) Sessions() top.Sessions { return n.top }
+// SessionReporter returns what this server knows about sessions, for the web page.
+func (n *Node) SessionReporter() top.Sessions { return n.top }
 
-// runUntilStopped calls f with a context that ends when the server stops.
-func (n *Node) runUntilStopped(f func(context.Context)) {
+// callWithStopContext calls f with a context that ends when the server stops.
+func (n *Node) callWithStopContext(f func(context.Context)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
@@ -63,6 +63,6 @@ func (n *Node) answerFourLetterWord(c *clients.Conn, word string, rest []byte) (
 	if word != "oper" || !isTop || !complete {
 		return n.monitor.AnswerFourLetterWord(c, word, rest)
 	}
-	n.runUntilStopped(func(ctx context.Context) { reply = n.top.HandleAdminRequest(ctx, c, string(request)) })
+	n.callWithStopContext(func(ctx context.Context) { reply = n.top.HandleAdminRequest(ctx, c, string(request)) })
 	return reply, 0
 }

@@ -33,7 +33,7 @@ func TestOnlyOperatorsLearnWhichQuotaIsFull(t *testing.T) {
 		require.NotEqual(t, diagnosis.QuotaExceeded, o.Code, "earlier releases would take it for a warning")
 	}
 	metrics := httptest.NewRecorder()
-	c.nodes[1].monitor.Handler().ServeHTTP(metrics, httptest.NewRequestWithContext(ctx, http.MethodGet, "/metrics", nil))
+	c.nodes[1].monitor.MetricsAndHealthHandler().ServeHTTP(metrics, httptest.NewRequestWithContext(ctx, http.MethodGet, "/metrics", nil))
 	require.Contains(t, metrics.Body.String(), "\nquotas_refusing 1\n")
 	require.NotContains(t, c.nodes[1].word("self")+c.nodes[1].word("mntr")+metrics.Body.String(), "search")
 

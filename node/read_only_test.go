@@ -93,7 +93,7 @@ func TestLeavingReadOnlyMode(t *testing.T) {
 		t.Fatalf("%+v, %v", a, ok)
 	}
 	c.start((survivor + 1) % 3)
-	processes.Eventually(t, "there is a leader", n.Serving)
+	processes.Eventually(t, "there is a leader", n.ServesReadWrite)
 	if conn.frame() != nil {
 		t.Error("the read-only connection stays open")
 	}

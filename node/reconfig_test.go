@@ -133,7 +133,7 @@ func TestRemovedServerClosesItsClients(t *testing.T) {
 	if err != nil && !errors.Is(err, client.ErrConnectionLoss) || err == nil && strings.Contains(text, fmt.Sprintf("server.%d=", leader+1)) {
 		t.Fatalf("got %q, %v", text, err)
 	}
-	processes.Eventually(t, "the removed leader serves no client", func() bool { return !c.nodes[leader].Serving() })
+	processes.Eventually(t, "the removed leader serves no client", func() bool { return !c.nodes[leader].ServesReadWrite() })
 	processes.Eventually(t, "a client that knows all servers writes", func() bool {
 		_, err := other.Create(t.Context(), "/after", nil, client.CreateOptions{})
 		return err == nil || errors.Is(err, client.ErrNodeExists)
@@ -152,7 +152,7 @@ func TestRemovedServerClosesItsClients(t *testing.T) {
 		_, err := reconfig(t, other, client.Reconfig{Joining: []string{back}, IfConfig: client.AnyConfig})
 		return err == nil
 	})
-	processes.Eventually(t, "it serves again", func() bool { return c.nodes[leader].Serving() })
+	processes.Eventually(t, "it serves again", func() bool { return c.nodes[leader].ServesReadWrite() })
 }
 
 // TestObserverIsPromotedAndDemoted: a joined server can serve without a vote, get one, and lose it again.

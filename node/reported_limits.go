@@ -6,9 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// reportedLimits returns the settings that decide whether this server's clients can use a tree. An import checks its
+// clientAccessLimits returns the settings that decide whether this server's clients can use a tree. An import checks its
 // tree against them.
-func (o *Options) reportedLimits() diagnosis.Limits {
+func (o *Options) clientAccessLimits() diagnosis.Limits {
 	limits := diagnosis.Limits{FrameBytesMax: o.FrameBytesMax, ReadBytesMax: o.ReadBytesMax}
 	if o.Settings&tree.SettingSkipACL != 0 {
 		return limits
@@ -25,8 +25,8 @@ func (o *Options) reportedLimits() diagnosis.Limits {
 	return limits
 }
 
-// comparableSettings returns the rules and limits that 'zabkeeper status' compares between servers. No reload changes them.
-func (o *Options) comparableSettings() map[string]string {
+// publicSettings returns the rules and limits that 'zabkeeper status' compares between servers. No reload changes them.
+func (o *Options) publicSettings() map[string]string {
 	if o.InForce == nil {
 		return nil
 	}

@@ -15,9 +15,9 @@ const leaderDelayMax = 10 * time.Second
 // slowLeaderPause is the time between two attempts to transfer the leadership.
 const slowLeaderPause = 10 * time.Millisecond
 
-// awaitOtherLeader returns when this server serves as a follower, has transferred its leadership, or stops. It makes
+// handOverLeadershipIfElected returns when this server serves as a follower, has transferred its leadership, or stops. It makes
 // only one transfer: if all servers are slow, they must not pass the leadership around for ever.
-func (n *Node) awaitOtherLeader() {
+func (n *Node) handOverLeadershipIfElected() {
 	for wait.For(slowLeaderPause, n.stop) {
 		settled := make(chan bool, 1)
 		n.engine.RunInLoop(func(r *replica.Replica) {

@@ -26,7 +26,7 @@ func BenchmarkTop(b *testing.B) {
 				b.Fatal(err)
 			}
 			b.Cleanup(func() { _ = n.Close() })
-			processes.Eventually(b, "the server serves", n.Serving)
+			processes.Eventually(b, "the server serves", n.ServesReadWrite)
 			addSessions(b, n, sessions)
 			pause, before := 2*time.Second, processorTime(b)
 			for b.Loop() {

@@ -19,11 +19,11 @@ type WebClient struct {
 // AdmitWebClient returns the sender of a request if a client port would have accepted its connection. Otherwise it logs
 // the refusal, and returns it as an auth.RefusalError.
 func (n *Node) AdmitWebClient(r *http.Request) (*WebClient, error) {
-	w := &WebClient{n: n, from: n.describeHTTPConnection(r), remote: r.RemoteAddr}
+	w := &WebClient{n: n, from: n.authInfoForHTTPRequest(r), remote: r.RemoteAddr}
 	// Do not grant rights according to which local program has sent the request, because all requests from an address
 	// share one session.
 	w.from.Program = nil
-	if refusal := n.clients.Admit(auth.Connect, &w.from, w.remote); refusal != nil {
+	if refusal := n.clients.AuthorizeAnonymous(auth.Connect, &w.from, w.remote); refusal != nil {
 		return nil, refusal
 	}
 	return w, nil
@@ -47,12 +47,12 @@ func (w *WebClient) Connect() (net.Conn, error) {
 	return theirs, nil
 }
 
-// describeHTTPConnection describes the sender of a request.
-func (n *Node) describeHTTPConnection(r *http.Request) auth.Connection {
+// authInfoForHTTPRequest describes the sender of a request.
+func (n *Node) authInfoForHTTPRequest(r *http.Request) auth.Connection {
 	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
 	theirs, _ := netip.ParseAddrPort(r.RemoteAddr) // after an error, the zero address matches no operator
 	theirs, ours := unmapped(theirs), addressOf(local)
-	from := n.describeDirectConnection(theirs.Addr().String(), func() (netip.AddrPort, netip.AddrPort) { return theirs, ours })
+	from := n.authInfoForDirectClient(theirs.Addr().String(), func() (netip.AddrPort, netip.AddrPort) { return theirs, ours })
 	from.HTTP, from.TLS = true, certificates.AsSeenBy(n.opt.TLS.Config, r.TLS)
 
 	// The request must meet the demands of the client ports that listen on the address at which it arrived. The address

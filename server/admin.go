@@ -49,7 +49,7 @@ func (p *process) serveAdmin(port *httpPort, n *node.Node) error {
 		Admit:    func(r *http.Request) (page.Browser, error) { return n.AdmitWebClient(r) },
 		Status:   n.DialInternal,
 		Others:   others,
-		Sessions: n.Sessions(),
+		Sessions: n.SessionReporter(),
 		Write:    c.Admin.Write,
 
 		FrameBytesMax: c.FrameBytesMax,
@@ -65,17 +65,17 @@ func (p *process) serveAdmin(port *httpPort, n *node.Node) error {
 				"with --admin HOST:PORT, or a container with ZABKEEPER_ADMIN=HOST:PORT", http.StatusNotFound)
 		})
 	}
-	commands := n.Commands(c.Admin.Commands, snapshotAndRestoreCommands(c, n))
+	commands := n.AdminCommandHandler(c.Admin.Commands, snapshotAndRestoreCommands(c, n))
 	mux.Handle(c.Admin.Commands, commands)
 	mux.Handle(c.Admin.Commands+"/", commands)
 	for _, name := range monitor.ListingZnodes {
-		mux.Handle(path.Join(c.Admin.Commands, name), site.Guard(len(c.EnforceAuth) > 0, commands))
+		mux.Handle(path.Join(c.Admin.Commands, name), site.RequireAdmission(len(c.EnforceAuth) > 0, commands))
 	}
 	go func() {
 		<-n.Done()
 		site.Close()
 	}()
-	if err := port.serve(logOutOnPolicyChange(p.policy, site.Close, mux)); err != nil {
+	if err := port.serveOrSwapHandler(logOutOnPolicyChange(p.policy, site.Close, mux)); err != nil {
 		return err
 	}
 	for _, l := range port.listeners {

@@ -23,16 +23,18 @@ import (
 // snapshotAndRestoreCommands returns the admin commands 'snapshot' and 'restore', each only if the settings enable it.
 func snapshotAndRestoreCommands(c *config.Config, n *node.Node) (t monitor.Trees) {
 	if c.Admin.Snapshot {
-		t.Snapshot = func(ctx context.Context) (*monitor.TreeCopy, error) { return loadTreeFromDisk(ctx, c.Data, n) }
+		t.Snapshot = func(ctx context.Context) (*monitor.TreeCopy, error) { return exportZooKeeperSnapshot(ctx, c.Data, n) }
 	}
 	if c.Admin.Restore {
-		t.Restore = func(ctx context.Context, r io.Reader) (int64, error) { return restoreTree(ctx, c.Data, r, n) }
+		t.Restore = func(ctx context.Context, r io.Reader) (int64, error) {
+			return restoreClusterFromSnapshot(ctx, c.Data, r, n)
+		}
 	}
 	return t
 }
 
-// loadTreeFromDisk loads a second tree from the server's own files, so it does not delay writes or reads.
-func loadTreeFromDisk(ctx context.Context, data string, n *node.Node) (*monitor.TreeCopy, error) {
+// exportZooKeeperSnapshot loads a second tree from the server's own files, so it does not delay writes or reads.
+func exportZooKeeperSnapshot(ctx context.Context, data string, n *node.Node) (*monitor.TreeCopy, error) {
 	state, err := backup.LoadRunning(ctx, data, n.Applied())
 	if err != nil {
 		return nil, err
@@ -72,9 +74,9 @@ func createUnlinkedFile(dir string) (*os.File, error) {
 	return f, nil
 }
 
-// restoreTree replaces the content of the whole cluster by a snapshot. Before it changes anything, it
+// restoreClusterFromSnapshot replaces the content of the whole cluster by a snapshot. Before it changes anything, it
 // reads the whole snapshot and verifies its checksums.
-func restoreTree(ctx context.Context, data string, r io.Reader, n *node.Node) (int64, error) {
+func restoreClusterFromSnapshot(ctx context.Context, data string, r io.Reader, n *node.Node) (int64, error) {
 	f, err := createUnlinkedFile(data)
 	if err != nil {
 		return 0, err

@@ -66,7 +66,7 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 		err = checkAuthToLocal(&p.Config.SASL)
 	}
 	if err == nil && p.Table == nil { // the server has yet to join; the cluster will decide its number and addresses
-		mistakes, more := p.checkBeforeJoining(ctx, textOnly)
+		mistakes, more := p.checkSettingsAndTLSBeforeJoin(ctx, textOnly)
 		if len(mistakes) > 0 {
 			return nil, "", append(p.Warnings, more...), mistakes
 		}
@@ -76,9 +76,9 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 	if t == nil || textOnly {
 		return t, "", warnings, err
 	}
-	p.keepExistingDataDir()
+	p.preferDataDirWithData()
 	if err != nil {
-		warnings, err = p.withUpgrade(warnings, err)
+		warnings, err = p.addUpgradeProblems(warnings, err)
 		return t, "", warnings, err
 	}
 	warnings = append(warnings, p.rejoinWarning()...)
@@ -92,7 +92,7 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 	} else {
 		more = append(more, ProblemsIn(p.whyNoBootstrap())...)
 	}
-	mistakes = slices.Concat(mistakes, ProblemsIn(p.refuseEmptyStartInZooKeeperEnsemble(ctx)), ProblemsIn(p.checkNoNewerZooKeeperWrites()), ProblemsIn(p.checkRealms()))
+	mistakes = slices.Concat(mistakes, ProblemsIn(p.refuseEmptyStartInZooKeeperEnsemble(ctx)), ProblemsIn(p.checkNoNewerZooKeeperWrites()), ProblemsIn(p.checkKerberosMappingChosen()))
 	if err != nil {
 		mistakes = append(mistakes, config.Problem{Value: c.Data, What: "the server cannot take the place of ZooKeeper: " + err.Error()})
 	}
@@ -110,16 +110,16 @@ func Check(ctx context.Context, f Flags, o CheckOptions) (t *config.Table, data 
 	if len(mistakes) > 0 { // they include any earlier error
 		err = mistakes
 	}
-	warnings, err = p.withUpgrade(append(warnings, more...), err)
+	warnings, err = p.addUpgradeProblems(append(warnings, more...), err)
 	if err == nil && survey != nil {
 		data = p.describeReplacement(survey)
 	}
 	return t, data, warnings, err
 }
 
-// checkBeforeJoining checks a server that has no row in a node table yet. Its host is still unknown, so the check tries
+// checkSettingsAndTLSBeforeJoin checks a server that has no row in a node table yet. Its host is still unknown, so the check tries
 // the certificates, but does not verify the names in them.
-func (p *Plan) checkBeforeJoining(ctx context.Context, textOnly bool) (mistakes, warnings config.Problems) {
+func (p *Plan) checkSettingsAndTLSBeforeJoin(ctx context.Context, textOnly bool) (mistakes, warnings config.Problems) {
 	if p.Config.Data == "" {
 		return config.Problems{{Value: "--join", What: "the check cannot tell which directory this server uses",
 			Fix: "name it with --data; by default, it is ~/" + join.DirectoryPrefix + "NUMBER"}}, nil
@@ -129,10 +129,10 @@ func (p *Plan) checkBeforeJoining(ctx context.Context, textOnly bool) (mistakes,
 	}
 	p.Table = &config.Table{Rows: []config.Row{{ID: p.Config.ID, Host: net.IPv4zero.String(), ElectionPort: 1}}}
 	files := &encryption.Keys{Config: p.Config, Log: zerolog.Nop(), Strict: true}
-	if err := files.Apply(new(node.Options), p.Table); err != nil {
+	if err := files.ConfigureNodeTLS(new(node.Options), p.Table); err != nil {
 		return ProblemsIn(err), nil
 	}
-	return encryption.TryHandshakes(ctx, p.Config, p.Table, p.ownHost())
+	return encryption.TryHandshakes(ctx, p.Config, p.Table, p.advertisedHost())
 }
 
 // ProblemsIn returns the mistakes that an error of Check reports.

@@ -18,7 +18,7 @@ import (
 func (p *Plan) diskWarnings(size preflight.TreeSize) config.Problems {
 	folders, _ := directoriesOf(p.Config).Folders() // the caller has read them
 	demands := preflight.Demands{TreeSize: size, OldFiles: preflight.MeasureOldFiles(folders...)}
-	return problemsOf(demands.Warnings(0, diagnosis.Limits{Disk: p.diskLimits()}))
+	return problemsOf(demands.Warnings(0, diagnosis.Limits{Disk: p.predictTreeSizeLimit()}))
 }
 
 // logDiskWarnings is for a single server that has just written its first snapshot, and may have had no dry run.
@@ -32,8 +32,8 @@ func (p *Plan) logDiskWarnings(t *tree.Tree, log zerolog.Logger) {
 	}
 }
 
-// diskLimits returns the limit that this server's disk will set, for a tree that does not compress.
-func (p *Plan) diskLimits() (limits diagnosis.DiskLimits) {
+// predictTreeSizeLimit returns the limit that this server's disk will set, for a tree that does not compress.
+func (p *Plan) predictTreeSizeLimit() (limits diagnosis.DiskLimits) {
 	c := p.Config
 	device := resources.Device(c.Data)
 	free, size := resources.DiskSpace(c.Data)

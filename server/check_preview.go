@@ -7,9 +7,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/quorum"
 )
 
-// PreviewChange describes what a node table would change in the cluster of a running server, and whether the change can
+// PreviewMembershipChange describes what a node table would change in the cluster of a running server, and whether the change can
 // take effect. The membership changes only if a quorum of the members runs with the new table (rule quorum-of-tables).
-func PreviewChange(table *config.Table, running *remote.Self) config.Problems {
+func PreviewMembershipChange(table *config.Table, running *remote.Self) config.Problems {
 	stored := *running
 	stored.Elsewhere = nil // compare with the stored membership, not with the last table
 	members := stored.Ensemble()

@@ -26,6 +26,6 @@ func TestPreviewKnowsWhenTooFewStay(t *testing.T) {
 		var running remote.Self
 		running.Members = strings.Fields("server.1=a:2:1 server.2=b:2:1 " + test.removed)
 		running.Weights = test.weights
-		require.Equal(t, test.tooFew, strings.Contains(PreviewChange(table, &running).Error(), "node remove"), name)
+		require.Equal(t, test.tooFew, strings.Contains(PreviewMembershipChange(table, &running).Error(), "node remove"), name)
 	}
 }

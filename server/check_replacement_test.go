@@ -30,7 +30,7 @@ func TestCheckNamesLongLists(t *testing.T) {
 		nodes, _ = zookeeper.AppendNode(nodes, &wire.MirrorNode{Path: []byte(path)}, -1)
 	}
 	var snapshot bytes.Buffer
-	err := zkfiles.WriteTree(&snapshot, func(w io.Writer) error {
+	err := zkfiles.WriteLegacySnapshot(&snapshot, func(w io.Writer) error {
 		_, err := w.Write(zookeeper.AppendEnd(nodes))
 		return err
 	})

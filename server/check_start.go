@@ -36,16 +36,16 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 	add := func(all *config.Problems, value string, err error, fix string) {
 		*all = append(*all, config.Problem{Value: value, What: err.Error(), Fix: fix})
 	}
-	o := p.nodeOptions(zerolog.Nop())
+	o := p.baseNodeOptions(zerolog.Nop())
 	files := &encryption.Keys{Config: c, Log: zerolog.Nop(), Strict: true}
 	logins, loginsErr := nodeoptions.AuthOptions(c)
 	if loginsErr == nil {
 		loginsErr = checkKeytab(logins)
 	}
-	mistakes, warnings = encryption.TryHandshakes(ctx, p.Config, p.Table, p.ownHost())
-	_, adminErr := files.HTTPS(&c.AdminTLS)
-	found, logErr := datadirs.FindDryRun(p.dataDirSettings())
-	for _, err := range []error{loginsErr, files.Apply(&o, t), adminErr, logErr, p.checkStoredProtections()} {
+	mistakes, warnings = encryption.TryHandshakes(ctx, p.Config, p.Table, p.advertisedHost())
+	_, adminErr := files.LoadHTTPS(&c.AdminTLS)
+	found, logErr := datadirs.LocateAndVerifyLog(p.dataDirSettings())
+	for _, err := range []error{loginsErr, files.ConfigureNodeTLS(&o, t), adminErr, logErr, p.checkKeepsStoredProtections()} {
 		if err != nil {
 			add(&mistakes, "", err, "")
 		}
@@ -96,7 +96,7 @@ func (p *Plan) checkMachine(ctx context.Context, replaces bool) (mistakes, warni
 		case errno.Is(err, syscall.EADDRINUSE):
 			add(&warnings, address, errors.New("the port is in use"), "if this server is not running, stop the program that uses it")
 		default:
-			add(&mistakes, address, errors.New(wording.Explain(p.explainAddress(err))), "")
+			add(&mistakes, address, errors.New(wording.Explain(p.explainUnavailableAddress(err))), "")
 		}
 	}
 	return mistakes, warnings

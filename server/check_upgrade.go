@@ -11,21 +11,21 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// This file says what an upgrade to this release would change for a server. It only reads today's settings. Rewrite changedSettings for
-// each release, together with the changelog's upgrade steps.
+// This file says what an upgrade to this release would change for a server. It only reads today's settings. Rewrite
+// settingsChangedByUpgrade for each release, together with the changelog's upgrade steps.
 
 // lastMinor is the minor version of the last release, the only one whose servers may run beside ours.
 const lastMinor = 17
 
-// earlierRelease returns the version that has used a data directory last, and reports whether it is an earlier one.
-func earlierRelease(dir string) (version string, minor int, isEarlier bool) {
-	version, _ = lastVersion(dir)
+// lastUsedByOlderRelease returns the version that has used a data directory last, and reports whether it is an earlier one.
+func lastUsedByOlderRelease(dir string) (version string, minor int, isEarlier bool) {
+	version, _ = versionThatLastUsedDir(dir)
 	_, err := fmt.Sscanf(version, "0.%d.", &minor)
 	return version, minor, err == nil && minor <= lastMinor
 }
 
-// withUpgrade adds the findings of checkUpgrade to those of a check.
-func (p *Plan) withUpgrade(warnings config.Problems, err error) (config.Problems, error) {
+// addUpgradeProblems adds the findings of checkUpgrade to those of a check.
+func (p *Plan) addUpgradeProblems(warnings config.Problems, err error) (config.Problems, error) {
 	refusals, changes := p.checkUpgrade()
 	if len(refusals) > 0 {
 		err = slices.Concat(ProblemsIn(err), refusals)
@@ -37,11 +37,11 @@ func (p *Plan) withUpgrade(warnings config.Problems, err error) (config.Problems
 // that release still runs, so that no tool restarts the server. Otherwise it is a warning, because a check before a start must not keep
 // the server down.
 func (p *Plan) checkUpgrade() (mistakes, warnings config.Problems) {
-	version, minor, isEarlier := earlierRelease(p.Config.Data)
+	version, minor, isEarlier := lastUsedByOlderRelease(p.Config.Data)
 	if !isEarlier {
 		return nil, nil
 	}
-	warnings = p.changedSettings(version)
+	warnings = p.settingsChangedByUpgrade(version)
 	if minor == lastMinor || len(p.Table.Rows) < 2 {
 		return nil, warnings
 	}
@@ -54,14 +54,14 @@ func (p *Plan) checkUpgrade() (mistakes, warnings config.Problems) {
 	return config.Problems{stillRuns, tooOld}, warnings
 }
 
-// changedSettings names the settings that are valid, but mean something else than in the last release.
-func (p *Plan) changedSettings(version string) (all config.Problems) {
+// settingsChangedByUpgrade names the settings that are valid, but mean something else than in the last release.
+func (p *Plan) settingsChangedByUpgrade(version string) (all config.Problems) {
 	for _, key := range p.Config.RoleKeys {
 		key.What = fmt.Sprintf("zabkeeper %s ignores this key; after the upgrade, %s", version, key.What)
 		all = append(all, key)
 	}
 	if p.hasZooCfg() {
-		return append(all, p.openedLine(version)...)
+		return append(all, p.plainPortUpgradeWarnings(version)...)
 	}
 	c := p.Config
 	if !c.AdvertiseSet && len(p.Table.Rows) > 1 {
@@ -81,9 +81,9 @@ func (p *Plan) changedSettings(version string) (all config.Problems) {
 	return all
 }
 
-// openedLine names this server's line in the dynamic file if the server has TLS, and the line's only client port is a plain one. The last
-// release has written a line for TLS only in that way.
-func (p *Plan) openedLine(version string) config.Problems {
+// plainPortUpgradeWarnings names this server's line in the dynamic file if the server has TLS, and the line's only client port is
+// a plain one. The last release has written a line for TLS only in that way.
+func (p *Plan) plainPortUpgradeWarnings(version string) config.Problems {
 	if !p.Config.TLS.Enabled() {
 		return nil
 	}

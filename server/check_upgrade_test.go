@@ -61,7 +61,7 @@ func TestCheckNamesSettingsWhoseMeaningChanges(t *testing.T) {
 			if test.zooCfg {
 				p.flags.ZooCfg = "zoo.cfg"
 			}
-			changes := p.changedSettings("0.17.0")
+			changes := p.settingsChangedByUpgrade("0.17.0")
 			if test.want == "" {
 				assert.Empty(t, changes)
 				return

@@ -16,15 +16,15 @@ func logEphemeralPorts(n *node.Node, o *node.Options, ports *ports) {
 	if hasPortZero(o.TLS.Address) {
 		chosen["tls_clients"] = n.SecureAddr().String()
 	}
-	ports.metrics.addEphemeralPorts(chosen, "http")
-	ports.admin.addEphemeralPorts(chosen, "admin")
+	ports.metrics.collectEphemeralAddresses(chosen, "http")
+	ports.admin.collectEphemeralAddresses(chosen, "admin")
 	if len(chosen) > 0 {
 		o.Log.Info().Fields(chosen).Msg("listening")
 	}
 }
 
-// addEphemeralPorts adds the addresses that had the port 0. That for TLS gets the suffix _tls.
-func (h *httpPort) addEphemeralPorts(chosen map[string]any, name string) {
+// collectEphemeralAddresses adds the addresses that had the port 0. That for TLS gets the suffix _tls.
+func (h *httpPort) collectEphemeralAddresses(chosen map[string]any, name string) {
 	if len(h.listeners) == 0 {
 		return
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/nodeoptions"
 )
 
-// checkClientRules returns an error if a server that joins would serve clients that a server of the cluster refuses.
+// checkAsStrictAsCluster returns an error if a server that joins would serve clients that a server of the cluster refuses.
 // That could happen because each server takes its rules for clients from its own settings.
-func checkClientRules(c *config.Config, other *remote.Self) error {
+func checkAsStrictAsCluster(c *config.Config, other *remote.Self) error {
 	own, theirs := nodeoptions.ClientRules(c), other.Clients
 	var missing []string
 	theyRefuse := func(scheme string) bool { return !slices.Contains(theirs.Logins, scheme) }

@@ -39,7 +39,7 @@ func TestJoiningServersKeepTheClustersRules(t *testing.T) {
 		own, err := config.Load(file)
 		require.NoError(t, err)
 		encryption.Flag{Path: c.flag}.ApplyTo(own, nil)
-		err = checkClientRules(own, &remote.Self{Clients: c.theirs})
+		err = checkAsStrictAsCluster(own, &remote.Self{Clients: c.theirs})
 		if (err == nil) != (c.missing == "") || !strings.Contains(fmt.Sprint(err), c.missing) {
 			t.Errorf("%+v: got %v", c, err)
 		}

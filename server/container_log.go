@@ -11,13 +11,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/node"
 )
 
-// servingPoll is how often logBindingLines asks whether the server serves.
+// servingPoll is how often logBindingLinesOnceServing asks whether the server serves.
 const servingPoll = 50 * time.Millisecond
 
-// logBindingLines logs ZooKeeper's line "binding to port", for which tests that use Testcontainers wait. Those tests
+// logBindingLinesOnceServing logs ZooKeeper's line "binding to port", for which tests that use Testcontainers wait. Those tests
 // connect as soon as they see the line, so it is logged only once the server serves clients.
-func logBindingLines(n *node.Node, o *node.Options) {
-	for !n.Serving() {
+func logBindingLinesOnceServing(n *node.Node, o *node.Options) {
+	for !n.ServesReadWrite() {
 		if !wait.For(servingPoll, n.Done()) {
 			return
 		}

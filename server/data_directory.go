@@ -17,14 +17,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// prepareDataDir makes the data directory ready to be opened. It returns the lock from openDataDirs even together with an
+// prepareDataDir makes the data directory ready to be opened. It returns the lock from openTxnLogDir even together with an
 // error, so the caller must always close a lock that is not nil.
 func (p *process) prepareDataDir(ctx context.Context, o *node.Options, ports *ports) (io.Closer, error) {
 	c := p.Config
-	if err := p.checkRealms(); err != nil {
+	if err := p.checkKerberosMappingChosen(); err != nil {
 		return nil, err
 	}
-	if err := p.preventBootstrap(o); err != nil {
+	if err := p.disableBootstrapIfUnsafe(o); err != nil {
 		return nil, err
 	}
 	if err := datadirs.EnsureParent(o.DataDir); err != nil {
@@ -33,18 +33,18 @@ func (p *process) prepareDataDir(ctx context.Context, o *node.Options, ports *po
 	if p.Joins() {
 		p.joinFiles().CopyTableIntoDataDir()
 	}
-	lock, err := p.openDataDirs(o)
+	lock, err := p.openTxnLogDir(o)
 	if err == nil {
-		err = p.replaceZooKeeper(ctx, o, ports)
+		err = p.takeOverZooKeeperDataIfAny(ctx, o, ports)
 	}
 	if err == nil {
-		err = p.markRealms()
+		err = p.recordDefaultKerberosMapping()
 	}
 	if err == nil {
 		err = directoriesOf(c).NoteFounding()
 	}
 	o.AwaitsCallers = p.waitsForPeersBeforeBootstrap()
-	o.BeforeServing = func() error { return datadirs.IncrementBootCount(c.Data) }
+	o.BeforeServing = func() error { return datadirs.StampNewStart(c.Data) }
 	return lock, err
 }
 
@@ -63,10 +63,10 @@ func (p *Plan) dataDirSettings() datadirs.Settings {
 	return s
 }
 
-// openDataDirs sets up the directory of the transaction log, and records it for the commands 'conf' and 'status'. It
-// returns the lock from datadirs.Open.
-func (p *process) openDataDirs(o *node.Options) (io.Closer, error) {
-	found, lock, err := datadirs.Open(p.dataDirSettings())
+// openTxnLogDir sets up the directory of the transaction log, and records it for the commands 'conf' and 'status'. It
+// returns the lock from datadirs.LockAndLinkLog.
+func (p *process) openTxnLogDir(o *node.Options) (io.Closer, error) {
+	found, lock, err := datadirs.LockAndLinkLog(p.dataDirSettings())
 	if err != nil {
 		return nil, fmt.Errorf("the server cannot start: %w", datadirs.WithChownAdvice(err, o.DataDir))
 	}
@@ -77,13 +77,13 @@ func (p *process) openDataDirs(o *node.Options) (io.Closer, error) {
 		o.Log.Info().Str("directory", found.Target).Msg("the transaction log is in a directory of its own")
 	}
 	p.found = found
-	p.describeDirectories(o)
+	p.setConfReply(o)
 	return lock, nil
 }
 
-// HoldsData reports whether a directory has the data of a zabkeeper server, and, as the second result, whether it has
+// DetectDataKinds reports whether a directory has the data of a zabkeeper server, and, as the second result, whether it has
 // ZooKeeper's data.
-func HoldsData(dir string) (own, zooKeepers bool, err error) {
+func DetectDataKinds(dir string) (own, zooKeepers bool, err error) {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrPermission) {
 		return false, false, err

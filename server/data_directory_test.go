@@ -41,14 +41,14 @@ func TestOutdatedFilesBootstrapNoCluster(t *testing.T) {
 	const servers = "dataDir=data\nserver.1=127.0.0.1:2888:3888\nserver.2=127.0.0.2:2888:3888"
 
 	p := resolveZooCfg(t, servers+"\n")
-	o := p.nodeOptions(zerolog.Nop())
-	if err := newProcess(p).preventBootstrap(&o); err != nil || !o.NoBootstrap {
+	o := p.baseNodeOptions(zerolog.Nop())
+	if err := newProcess(p).disableBootstrapIfUnsafe(&o); err != nil || !o.NoBootstrap {
 		t.Errorf("with another voter: got %v, NoBootstrap %t; want it to wait for its cluster", err, o.NoBootstrap)
 	}
 
 	p = resolveZooCfg(t, servers+":observer\n")
-	o = p.nodeOptions(zerolog.Nop())
-	if err := newProcess(p).preventBootstrap(&o); err == nil || !strings.Contains(err.Error(), "no other voter") {
+	o = p.baseNodeOptions(zerolog.Nop())
+	if err := newProcess(p).disableBootstrapIfUnsafe(&o); err == nil || !strings.Contains(err.Error(), "no other voter") {
 		t.Errorf("as the only voter: got %v, want a refusal", err)
 	}
 }
@@ -69,16 +69,16 @@ func TestAutocreate(t *testing.T) {
 			settings := "dataDir=data\n" + key + "=false\n"
 
 			alone := resolveZooCfg(t, settings)
-			o := alone.nodeOptions(zerolog.Nop())
-			if err := newProcess(alone).preventBootstrap(&o); isNew {
+			o := alone.baseNodeOptions(zerolog.Nop())
+			if err := newProcess(alone).disableBootstrapIfUnsafe(&o); isNew {
 				require.NoError(t, err)
 			} else {
 				require.ErrorContains(t, err, key+"=false forbids an empty tree")
 			}
 
 			member := resolveZooCfg(t, settings+servers)
-			o = member.nodeOptions(zerolog.Nop())
-			require.NoError(t, newProcess(member).preventBootstrap(&o))
+			o = member.baseNodeOptions(zerolog.Nop())
+			require.NoError(t, newProcess(member).disableBootstrapIfUnsafe(&o))
 			require.Equal(t, !isNew, o.NoBootstrap, entry)
 		}
 	}
@@ -93,14 +93,14 @@ func TestMembersNextToTheDataDirectory(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(file, []byte(operators), 0o600))
 	require.NoError(t, p.whyNoBootstrap())
-	require.NoError(t, p.joinFiles().RememberMembers(1, members[:1]))
-	require.ErrorContains(t, p.joinFiles().RememberMembers(1, members), "not this server's file")
+	require.NoError(t, p.joinFiles().UpdateMembersFile(1, members[:1]))
+	require.ErrorContains(t, p.joinFiles().UpdateMembersFile(1, members), "not this server's file")
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Equal(t, operators, string(text))
 
 	require.NoError(t, os.Remove(file))
-	require.NoError(t, p.joinFiles().RememberMembers(1, members))
+	require.NoError(t, p.joinFiles().UpdateMembersFile(1, members))
 	require.ErrorContains(t, p.whyNoBootstrap(), "lists the cluster of this server")
 	require.Equal(t, "no data, so the server does not start", p.describeData())
 
@@ -108,7 +108,7 @@ func TestMembersNextToTheDataDirectory(t *testing.T) {
 	_, _, warnings, _ := Check(t.Context(), Flags{Settings: "server.toml"}, CheckOptions{}) // the default port may be in use
 	require.Contains(t, fmt.Sprint(warnings), "so it copies the data from there")
 
-	require.NoError(t, p.joinFiles().RememberMembers(1, members[:1]))
+	require.NoError(t, p.joinFiles().UpdateMembersFile(1, members[:1]))
 	require.NoError(t, p.whyNoBootstrap())
 }
 
@@ -118,7 +118,7 @@ func TestMembersInADirectoryOfTheirOwn(t *testing.T) {
 	require.NoError(t, err)
 	p := resolveZooCfg(t, "dataDir=data\n")
 	require.NoError(t, os.Mkdir("data.members", 0o700))
-	require.NoError(t, p.joinFiles().RememberMembers(1, members))
+	require.NoError(t, p.joinFiles().UpdateMembersFile(1, members))
 	require.NoFileExists(t, "data.nodes")
 	require.ErrorContains(t, p.whyNoBootstrap(), filepath.Join("data.members", "joined.nodes")+" lists the cluster")
 
@@ -133,7 +133,7 @@ func TestServerThatWasLeftWithoutDataAwaitsCallers(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, p.waitsForPeersBeforeBootstrap(), "the very first start serves at once")
 
-	o := p.nodeOptions(zerolog.Nop())
+	o := p.baseNodeOptions(zerolog.Nop())
 	options := o.DiskOptions()
 	options.Incarnation = [16]byte{1}
 	d, _, _, _, err := disk.Open(options)
@@ -142,7 +142,7 @@ func TestServerThatWasLeftWithoutDataAwaitsCallers(t *testing.T) {
 	require.True(t, p.waitsForPeersBeforeBootstrap())
 
 	n, _ := openGuarded(t, Flags{Data: "data"})
-	require.Eventually(t, n.Serving, time.Minute, time.Millisecond)
+	require.Eventually(t, n.ServesReadWrite, time.Minute, time.Millisecond)
 	require.NoError(t, n.Close())
 	require.False(t, p.waitsForPeersBeforeBootstrap())
 }
@@ -160,7 +160,7 @@ func TestRelativeDataBesideTheSettings(t *testing.T) {
 	find := func(f Flags) error {
 		p, err := Resolve(f)
 		require.NoError(t, err)
-		_, err = datadirs.Find(p.dataDirSettings())
+		_, err = datadirs.LocateLog(p.dataDirSettings())
 		return err
 	}
 	toml, zooCfg := filepath.Join(dir, "server.toml"), filepath.Join(dir, "zoo.cfg")

@@ -93,18 +93,18 @@ func (p *Plan) dataDirRelativeToConfig() datadirs.Alternative {
 	return other
 }
 
-// keepExistingDataDir keeps the server in its existing data directory when the operator adds --config, which has a
+// preferDataDirWithData keeps the server in its existing data directory when the operator adds --config, which has a
 // different default. It also records that decision, so that a reload resolves to the same directory.
-func (p *Plan) keepExistingDataDir() {
-	if dir := datadirs.DataDirectory(p.dataDirSettings()); dir != p.Config.Data {
+func (p *Plan) preferDataDirWithData() {
+	if dir := datadirs.ChooseDataDir(p.dataDirSettings()); dir != p.Config.Data {
 		p.decided.data = dir
 		p.Config.Data = dir
 	}
 }
 
-// keepLegacyDataDir keeps the server in its data directory if, on Windows, a path such as /tmp/zookeeper has been appended to the
+// preferLegacyWindowsDataDir keeps the server in its data directory if, on Windows, a path such as /tmp/zookeeper has been appended to the
 // working directory. Call it before makeAbsolute.
-func (p *Plan) keepLegacyDataDir() {
+func (p *Plan) preferLegacyWindowsDataDir() {
 	c := p.Config
 	if ospath.IsRelative(c.Data) || filepath.IsAbs(c.Data) {
 		return

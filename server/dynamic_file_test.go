@@ -92,6 +92,6 @@ func TestDynamicFileFollowsAddressesForClients(t *testing.T) {
 		now, err := wire.ParseEnsemble(line(test.now))
 		require.NoError(t, err)
 		f := dynamicFile{lastMembers: before}
-		require.Equal(t, line(test.want), f.withMembers(line(test.written), own, now), test.name)
+		require.Equal(t, line(test.want), f.rewriteServerLines(line(test.written), own, now), test.name)
 	}
 }

@@ -99,11 +99,11 @@ func TestEveryLineThroughEveryChange(t *testing.T) {
 					}
 					checked++
 					f := dynamicFile{lastMembers: []line{before}}
-					text := f.withMembers(written.Line()+"\n", 1, []line{member})
+					text := f.rewriteServerLines(written.Line()+"\n", 1, []line{member})
 					story := fmt.Sprintf("%s: the file has %s, and the member changes from %s to %s", name, &written, &before, &member)
 					require.Equal(t, want.Line()+"\n", text, story)
 					f.lastMembers = []line{member}
-					require.Equal(t, text, f.withMembers(text, 1, []line{member}), "again; "+story)
+					require.Equal(t, text, f.rewriteServerLines(text, 1, []line{member}), "again; "+story)
 				}
 			}
 		}
@@ -116,7 +116,7 @@ func TestEditedSecurePortStays(t *testing.T) {
 	const edited = "server.2=h:1:2:participant;2181;2282\n"
 	members := []wire.EnsembleServer{parseLine(t, "server.2=h:1:2;h:2181;h:2281")}
 	f := dynamicFile{lastMembers: members}
-	require.Equal(t, edited, f.withMembers(edited, 2, members))
+	require.Equal(t, edited, f.rewriteServerLines(edited, 2, members))
 }
 
 func TestNewLineOpensNoSecurePort(t *testing.T) {
@@ -124,6 +124,6 @@ func TestNewLineOpensNoSecurePort(t *testing.T) {
 	for added, want := range map[string]string{";b:2281": "", ";;b:2281": ";;b:2281", ";b:2281;b:2281": ";;b:2281"} {
 		members := []wire.EnsembleServer{parseLine(t, "server.1=a:1:2;a:2281"), parseLine(t, "server.2=b:1:2"+added)}
 		f := dynamicFile{tlsOnly: true}
-		require.Equal(t, own+"server.2=b:1:2:participant"+want+"\n", f.withMembers(own, 1, members))
+		require.Equal(t, own+"server.2=b:1:2:participant"+want+"\n", f.rewriteServerLines(own, 1, members))
 	}
 }

@@ -35,12 +35,12 @@ type fileReading struct {
 	result diagnosis.Files
 }
 
-// latestResult may be called by any goroutine but the event loop.
-func (c *fileCheck) latestResult() diagnosis.Files {
+// awaitFreshResult may be called by any goroutine but the event loop.
+func (c *fileCheck) awaitFreshResult() diagnosis.Files {
 	c.mu.Lock()
 	if c.next == nil {
 		c.next = &fileReading{done: make(chan struct{})}
-		go c.readNext()
+		go c.runPendingCheck()
 	}
 	reading := c.next
 	c.mu.Unlock()
@@ -52,7 +52,7 @@ func (c *fileCheck) latestResult() diagnosis.Files {
 	}
 }
 
-func (c *fileCheck) readNext() {
+func (c *fileCheck) runPendingCheck() {
 	c.turn.Lock()
 	time.Sleep(time.Until(c.pauseEnds))
 	c.mu.Lock()
@@ -74,8 +74,8 @@ func (c *fileCheck) readNext() {
 	close(reading.done)
 }
 
-// checkFiles returns a mistake that a reload would find, or a log that the next start could not open. It changes nothing.
-func (p *process) checkFiles() error {
+// checkFilesAllowRestart returns a mistake that a reload would find, or a log that the next start could not open. It changes nothing.
+func (p *process) checkFilesAllowRestart() error {
 	next, err := p.resolve()
 	if err != nil {
 		return err

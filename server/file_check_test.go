@@ -18,11 +18,11 @@ func TestFileCheckIsCurrentAndLimited(t *testing.T) {
 		var mistake error
 		readings := 0
 		c := &fileCheck{log: zerolog.Nop(), read: func() error { readings++; return mistake }}
-		require.Equal(t, diagnosis.FilesUsable, c.latestResult())
+		require.Equal(t, diagnosis.FilesUsable, c.awaitFreshResult())
 		mistake = errors.New("a typo")
 		var callers sync.WaitGroup
 		for range 100 {
-			callers.Go(func() { assert.Equal(t, diagnosis.FilesMistake, c.latestResult()) })
+			callers.Go(func() { assert.Equal(t, diagnosis.FilesMistake, c.awaitFreshResult()) })
 		}
 		callers.Wait()
 		require.Equal(t, 2, readings)
@@ -30,7 +30,7 @@ func TestFileCheckIsCurrentAndLimited(t *testing.T) {
 		hang := make(chan struct{})
 		defer close(hang)
 		c.read = func() error { <-hang; return nil }
-		require.Equal(t, diagnosis.FilesUnread, c.latestResult())
+		require.Equal(t, diagnosis.FilesUnread, c.awaitFreshResult())
 	})
 }
 
@@ -41,9 +41,9 @@ func TestFileCheckSeesALogThatCannotBeOpened(t *testing.T) {
 	defer func() { require.NoError(t, n.Close()) }()
 	for _, key := range []string{"log.file", "audit_log"} {
 		writeFiles(t, ".", map[string]string{"server.toml": "data = 'data'\n" + key + " = 'data'"})
-		require.ErrorContains(t, r.plan.checkFiles(), errIsFolder.Error())
+		require.ErrorContains(t, r.plan.checkFilesAllowRestart(), errIsFolder.Error())
 		writeFiles(t, ".", map[string]string{"server.toml": "data = 'data'\n" + key + " = 'data/new.log'"})
-		require.NoError(t, r.plan.checkFiles())
+		require.NoError(t, r.plan.checkFilesAllowRestart())
 		require.NoFileExists(t, "data/new.log")
 	}
 }

@@ -35,9 +35,9 @@ type Flags struct {
 // Validate returns an error if flags for joining are out of range, or are given to a server that does not join.
 func (f Flags) Validate() error {
 	switch {
-	case (f.Host != "" || len(f.Ports) > 0 || f.Token != "" || f.TokenFile != "") && !f.mayJoin():
+	case (f.Host != "" || len(f.Ports) > 0 || f.Token != "" || f.TokenFile != "") && !f.namesClusterToJoin():
 		return errors.New("--host, --ports and --token can only be used with --join")
-	case f.Priority != 0 && !f.mayJoin():
+	case f.Priority != 0 && !f.namesClusterToJoin():
 		return errors.New("--priority can only be used with --join; write priority= in this server's row of the node table")
 	case f.Priority < 0 || f.Priority > config.PriorityMax:
 		return fmt.Errorf("--priority %d: write a number from 0 to %d", f.Priority, config.PriorityMax)
@@ -45,9 +45,9 @@ func (f Flags) Validate() error {
 	return nil
 }
 
-// mayJoin reports whether the flags or the settings name a cluster to join. It also returns true if the settings have a
+// namesClusterToJoin reports whether the flags or the settings name a cluster to join. It also returns true if the settings have a
 // mistake, which the server reports when it starts.
-func (f Flags) mayJoin() bool {
+func (f Flags) namesClusterToJoin() bool {
 	if f.Join != "" || f.Settings == "" {
 		return f.Join != ""
 	}
@@ -55,10 +55,10 @@ func (f Flags) mayJoin() bool {
 	return err != nil || p.Joins()
 }
 
-// UnreadVariable returns the environment variable that is named like a flag, such as ZABKEEPER_NODES,
+// IgnoredEnvVarForFlag returns the environment variable that is named like a flag, such as ZABKEEPER_NODES,
 // and its value. etcd and others would read such a variable, but this server does not. The value is ""
 // if the variable is not set, or is one that the server reads.
-func UnreadVariable(flag string) (name, value string) {
+func IgnoredEnvVarForFlag(flag string) (name, value string) {
 	name = "ZABKEEPER_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 	if name == TokenVariable {
 		return name, ""

@@ -13,9 +13,9 @@ import (
 
 var writtenBy = regexp.MustCompile(`written by zabkeeper v?(\S+)`)
 
-// lastVersion reports whether a server has used a data directory, and returns the version that used it last, or "" if
+// versionThatLastUsedDir reports whether a server has used a data directory, and returns the version that used it last, or "" if
 // the version is unknown.
-func lastVersion(dir string) (version string, used bool) {
+func versionThatLastUsedDir(dir string) (version string, used bool) {
 	if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); err != nil {
 		return "", false
 	}

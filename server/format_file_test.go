@@ -27,10 +27,10 @@ func TestFormatFileNamesTheSourceVersion(t *testing.T) {
 	data := t.TempDir()
 	ctx, stop := context.WithCancel(t.Context())
 	require.NoError(t, Serve(ctx, Flags{Data: data, ClientAddress: "127.0.0.1:0"}, Environment{Stdout: stopWhenServing(stop)}))
-	version, _ := lastVersion(data)
+	version, _ := versionThatLastUsedDir(data)
 	require.Equal(t, product.SourceVersion(), version)
 
 	writeFiles(t, data, map[string]string{"format": "format 2\nwritten by zabkeeper 0.4.0\n"})
-	_, _, isEarlier := earlierRelease(data)
+	_, _, isEarlier := lastUsedByOlderRelease(data)
 	require.True(t, isEarlier)
 }

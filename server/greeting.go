@@ -11,9 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/system/startlog"
 )
 
-// printBanner prints the server's addresses and data directory for a person at a terminal. It returns a logger that omits the
+// printBannerAndQuietLog prints the server's addresses and data directory for a person at a terminal. It returns a logger that omits the
 // routine messages of the start.
-func (p *Plan) printBanner(out io.Writer, log zerolog.Logger) zerolog.Logger {
+func (p *Plan) printBannerAndQuietLog(out io.Writer, log zerolog.Logger) zerolog.Logger {
 	c := p.Config
 	text := fmt.Sprintf("zabkeeper %s, server %d\n", product.Version, serverzero.Shown(c.ID, p.Table.HasZero()))
 	text += fmt.Sprintf("  clients   %s\n", p.clientAddress())

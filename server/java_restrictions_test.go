@@ -22,7 +22,7 @@ func resolveIn(t *testing.T, dir, lines string) (*Plan, node.Options) {
 	writeFiles(t, dir, map[string]string{"myid": "1", "zoo.cfg": "dataDir=" + filepath.ToSlash(dir) + "\nclientPort=2181\n" + lines})
 	p, err := Resolve(Flags{ZooCfg: filepath.Join(dir, "zoo.cfg")})
 	require.NoError(t, err)
-	o, err := newProcess(p).options(zerolog.Nop())
+	o, err := newProcess(p).loadNodeOptions(zerolog.Nop())
 	require.NoError(t, err)
 	return p, o
 }
@@ -92,9 +92,9 @@ func TestUnmetProtectionStopsOnlyATakeover(t *testing.T) {
 	dir := makeHostCertificates(t)
 	p, o := resolveIn(t, dir, clientTLSLines+"ssl.authProvider=custom")
 	require.ErrorContains(t, p.Warnings, "ssl.authProvider=custom")
-	require.NoError(t, newProcess(p).replaceZooKeeper(t.Context(), &o, nil), "without ZooKeeper's data")
+	require.NoError(t, newProcess(p).takeOverZooKeeperDataIfAny(t.Context(), &o, nil), "without ZooKeeper's data")
 
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "version-2"), 0o755))
 	writeFiles(t, dir, map[string]string{"version-2/snapshot.1": "data"})
-	require.ErrorContains(t, newProcess(p).replaceZooKeeper(t.Context(), &o, nil), "ssl.authProvider=custom")
+	require.ErrorContains(t, newProcess(p).takeOverZooKeeperDataIfAny(t.Context(), &o, nil), "ssl.authProvider=custom")
 }

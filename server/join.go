@@ -21,9 +21,9 @@ import (
 // TokenVariable passes a token to a server without showing it in process lists.
 const TokenVariable = join.TokenVariable
 
-// Invite creates a token with which one server can join, and stores its invitation in the cluster.
-func Invite(ctx context.Context, c remote.Cluster, valid time.Duration) (replica.Token, error) {
-	return join.Invite(ctx, c, valid)
+// CreateJoinToken creates a token with which one server can join, and stores its invitation in the cluster.
+func CreateJoinToken(ctx context.Context, c remote.Cluster, valid time.Duration) (replica.Token, error) {
+	return join.CreateToken(ctx, c, valid)
 }
 
 // ClusterFinder returns the cluster at some addresses, with the user's credentials. Its second result
@@ -41,9 +41,9 @@ type joiner struct {
 	warnings []string   // about the directories of earlier runs
 }
 
-// resolve is Resolve for a server that starts now. If the server has yet to join its cluster, resolve
+// resolveJoiningIfNeeded is Resolve for a server that starts now. If the server has yet to join its cluster, resolve
 // joins it, because the cluster decides the server's number and ports.
-func (j *joiner) resolve(ctx context.Context, f Flags, origin Origin) (*Plan, error) {
+func (j *joiner) resolveJoiningIfNeeded(ctx context.Context, f Flags, origin Origin) (*Plan, error) {
 	p, err := origin.Resolve(f)
 	if err == nil && p.Table == nil && p.Config.Data == "" {
 		p, err = j.planWithStoppedServerDir(ctx, p)
@@ -54,10 +54,10 @@ func (j *joiner) resolve(ctx context.Context, f Flags, origin Origin) (*Plan, er
 	if err := p.refuseZooKeeperData(); err != nil {
 		return p, err
 	}
-	p.keepExistingDataDir()
+	p.preferDataDirWithData()
 	switch {
 	case p.Table == nil:
-		return j.join(ctx, p)
+		return j.requestAndStoreAssignment(ctx, p)
 	case p.Joins():
 		j.createOwnJoinToken(ctx, p)
 		return j.withCurrentMembers(ctx, p), nil
@@ -65,15 +65,15 @@ func (j *joiner) resolve(ctx context.Context, f Flags, origin Origin) (*Plan, er
 	return j.planToRejoin(ctx, p)
 }
 
-// cluster returns the cluster that the server joins, reached with the server's certificate if that is
-// needed. See encryption.WithOwnCertificate for handshakeErr.
-func (j *joiner) cluster(ctx context.Context, p *Plan) (_ remote.Cluster, handshakeErr, err error) {
+// clusterToJoin returns the cluster that the server joins, reached with the server's certificate if that is
+// needed. See encryption.WithOwnCertIfRequired for handshakeErr.
+func (j *joiner) clusterToJoin(ctx context.Context, p *Plan) (_ remote.Cluster, handshakeErr, err error) {
 	if j.find == nil {
 		return nil, nil, errors.New("this program cannot connect to a cluster")
 	}
 	cluster, encrypted, err := j.find(p.decided.cluster)
 	if err == nil && !encrypted {
-		cluster, handshakeErr = encryption.WithOwnCertificate(ctx, p.Config, cluster)
+		cluster, handshakeErr = encryption.WithOwnCertIfRequired(ctx, p.Config, cluster)
 	}
 	return cluster, handshakeErr, err
 }
@@ -90,7 +90,7 @@ func (j *joiner) planWithStoppedServerDir(ctx context.Context, p *Plan) (*Plan, 
 	if stopped == nil {
 		return p, nil
 	}
-	cluster, handshakeErr, err := j.cluster(ctx, p)
+	cluster, handshakeErr, err := j.clusterToJoin(ctx, p)
 	if err != nil {
 		return p, err
 	}
@@ -107,17 +107,17 @@ func (j *joiner) planWithStoppedServerDir(ctx context.Context, p *Plan) (*Plan, 
 	return p.resolveWith(decisions{data: choice.Data})
 }
 
-// join asks the cluster for a place, and returns a plan whose node table lists the members and this server. It
+// requestAndStoreAssignment asks the cluster for a place, and returns a plan whose node table lists the members and this server. It
 // stores the table only if the plan is valid, because every later start depends on the stored table.
-func (j *joiner) join(ctx context.Context, p *Plan) (*Plan, error) {
-	cluster, handshakeErr, err := j.cluster(ctx, p)
+func (j *joiner) requestAndStoreAssignment(ctx context.Context, p *Plan) (*Plan, error) {
+	cluster, handshakeErr, err := j.clusterToJoin(ctx, p)
 	if err != nil {
 		return p, err
 	}
 	if j.contact, err = join.FindSeed(ctx, cluster, handshakeErr); err != nil {
 		return p, err
 	}
-	if err := checkClientRules(p.Config, j.contact.Self); err != nil {
+	if err := checkAsStrictAsCluster(p.Config, j.contact.Self); err != nil {
 		return p, err
 	}
 	request := p.asked
@@ -147,11 +147,11 @@ func (j *joiner) createOwnJoinToken(ctx context.Context, p *Plan) {
 	if !p.hasZooCfg() || !p.hasNoData() {
 		return
 	}
-	cluster, _, err := j.cluster(ctx, p) // after a failed handshake, the invitation fails
+	cluster, _, err := j.clusterToJoin(ctx, p) // after a failed handshake, the invitation fails
 	if err != nil {
 		return
 	}
-	if token, _, err := p.asked.Token.ForFirstJoin(ctx, cluster); err == nil {
+	if token, _, err := p.asked.Token.ReadOrSelfInvite(ctx, cluster); err == nil {
 		j.token = token
 	}
 }
@@ -164,7 +164,7 @@ const memberRefreshTimeout = time.Second
 func (j *joiner) withCurrentMembers(ctx context.Context, p *Plan) *Plan {
 	ctx, cancel := context.WithTimeout(ctx, memberRefreshTimeout)
 	defer cancel()
-	cluster, _, err := j.cluster(ctx, p) // the server can start without a reply
+	cluster, _, err := j.clusterToJoin(ctx, p) // the server can start without a reply
 	if err != nil {
 		return p
 	}
@@ -175,7 +175,7 @@ func (j *joiner) withCurrentMembers(ctx context.Context, p *Plan) *Plan {
 			continue
 		}
 		contact := &join.Seed{Cluster: cluster, Self: self}
-		if !contact.MatchesDataDir(p.Config.Data) {
+		if !contact.CanUseDataDir(p.Config.Data) {
 			p.Warnings = append(p.Warnings, ignoredJoinWarning(address, p.Config.Data))
 			continue
 		}
@@ -198,7 +198,7 @@ func (j *joiner) planToRejoin(ctx context.Context, p *Plan) (*Plan, error) {
 	}
 	t, err := config.LoadTable(p.joinFiles().TablePathOutsideDataDir())
 	if err != nil {
-		return p, fmt.Errorf("%w\n%s; mount the disk, or start with --join; %s", err, p.describeLostData(), resetAdvice)
+		return p, fmt.Errorf("%w\n%s; mount the disk, or start with --join; %s", err, p.describeDataLossIfAny(), resetAdvice)
 	}
 	var addresses []string
 	for _, row := range t.Rows {
@@ -216,14 +216,14 @@ func (j *joiner) planToRejoin(ctx context.Context, p *Plan) (*Plan, error) {
 
 // configureAsNonVoter makes a node follow the named cluster without a vote, and gives it its token.
 func (j *joiner) configureAsNonVoter(o *node.Options, given join.GivenToken) error {
-	nodeoptions.StartAsNonMember(o)
+	nodeoptions.ConfigureAsNonMember(o)
 	if j.contact != nil {
 		o.CheckHello = j.contact.CheckHello
 	}
 	text, err := given.Read()
 	text = cmp.Or(text, j.token)
 	if err == nil && text == "" {
-		if text, err = (join.Files{Data: o.DataDir}).Token(); errors.Is(err, fs.ErrNotExist) {
+		if text, err = (join.Files{Data: o.DataDir}).ReadStoredToken(); errors.Is(err, fs.ErrNotExist) {
 			return nil // if the server still needs one, the cluster refuses it with a message
 		}
 	}

@@ -35,7 +35,7 @@ func findPlain(addresses string) (remote.Cluster, bool, error) {
 func resolveToStart(t *testing.T, f Flags) *process {
 	j := &joiner{find: findPlain}
 	t.Cleanup(j.ports.Release)
-	plan, err := j.resolve(t.Context(), f, Origin{})
+	plan, err := j.resolveJoiningIfNeeded(t.Context(), f, Origin{})
 	require.NoError(t, err)
 	p := newProcess(plan)
 	p.joiner = j
@@ -46,7 +46,7 @@ func resolveToStart(t *testing.T, f Flags) *process {
 func runJoined(t *testing.T, p *process) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { assert.NoError(t, start(ctx, p, zerolog.Nop())) })
+	running.Go(func() { assert.NoError(t, runServerOnce(ctx, p, zerolog.Nop())) })
 	stop = func() {
 		cancel()
 		running.Wait()
@@ -81,7 +81,7 @@ func TestJoinedServerReturnsWithItsCommand(t *testing.T) {
 
 	down := fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0])
 	whileDown := &joiner{find: func(string) (remote.Cluster, bool, error) { return silentCluster{clusterAt{f.Join}, down}, false, nil }}
-	_, err := whileDown.resolve(t.Context(), f, Origin{})
+	_, err := whileDown.resolveJoiningIfNeeded(t.Context(), f, Origin{})
 	require.ErrorContains(t, err, second.Config.Data+", "+third.Config.Data)
 	require.ErrorContains(t, err, "--data")
 

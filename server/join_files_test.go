@@ -27,7 +27,7 @@ func TestJoinedServerStartsAgain(t *testing.T) {
 	for _, lost := range []string{f.Data, f.Data + ".nodes"} {
 		require.NoError(t, os.RemoveAll(lost))
 		p, err := Resolve(f)
-		if err != nil || p.Config.ID != 2 || p.nodeOptions(zerolog.Nop()).Priority != 7 {
+		if err != nil || p.Config.ID != 2 || p.baseNodeOptions(zerolog.Nop()).Priority != 7 {
 			t.Fatalf("without %s: %+v, %v", lost, p, err)
 		}
 		p.joinFiles().CopyTableIntoDataDir()

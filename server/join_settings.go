@@ -70,7 +70,7 @@ func (p *Plan) readJoinedTable(data string) (*config.Table, error) {
 	if p.decided.table != nil {
 		return config.ParseTable("the members of "+p.decided.cluster+" and this server", p.decided.table)
 	}
-	return join.Files{Data: data}.Table()
+	return join.Files{Data: data}.ReadStoredTable()
 }
 
 func (p *Plan) joinFiles() join.Files { return join.Files{Data: p.Config.Data} }

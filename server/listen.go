@@ -23,17 +23,17 @@ type ports struct {
 	cancel         context.CancelFunc
 }
 
-// listen opens the HTTP ports. Requests wait there until httpPort.serve sets a handler. If a port cannot be opened,
-// listen ignores the error, and httpPort.serve tries again and reports it. The steps that run between the two calls
+// openHTTPPorts opens the HTTP ports. Requests wait there until httpPort.serveOrSwapHandler sets a handler. If a port cannot be opened,
+// listen ignores the error, and httpPort.serveOrSwapHandler tries again and reports it. The steps that run between the two calls
 // usually find a better explanation for a port that is in use, such as a locked directory or a ZooKeeper that still
 // runs.
-func (p *Plan) listen(o *node.Options) *ports {
+func (p *Plan) openHTTPPorts(o *node.Options) *ports {
 	ctx, cancel := context.WithCancel(context.Background())
 	all := &ports{cancel: cancel,
 		metrics: httpPort{stack: o.Stack, plain: o.HTTPAddress, secure: o.HTTPS, log: o.Log, ended: ctx.Done()},
 		admin:   httpPort{stack: o.Stack, plain: p.Config.Admin.Address, local: true, log: o.Log, ended: ctx.Done()},
 	}
-	all.admin.secure, all.admin.certificateErr = (&encryption.Keys{Config: p.Config, Log: o.Log}).HTTPS(&p.Config.AdminTLS)
+	all.admin.secure, all.admin.certificateErr = (&encryption.Keys{Config: p.Config, Log: o.Log}).LoadHTTPS(&p.Config.AdminTLS)
 	_, _ = all.metrics.open(), all.admin.open()
 	return all
 }
@@ -67,8 +67,8 @@ func (h *httpPort) open() (err error) {
 	return cmp.Or(h.certificateErr, err)
 }
 
-// serve makes the given handler serve all further requests, including those on connections that are already open.
-func (h *httpPort) serve(next http.Handler) error {
+// serveOrSwapHandler makes the given handler serve all further requests, including those on connections that are already open.
+func (h *httpPort) serveOrSwapHandler(next http.Handler) error {
 	if err := h.open(); err != nil || h.handler.Swap(&next) != nil {
 		return err
 	}

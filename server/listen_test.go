@@ -13,11 +13,11 @@ import (
 
 // TestPortOutlivesItsHandler: a probe's connection stays open while a node takes over from a stand-in.
 func TestPortOutlivesItsHandler(t *testing.T) {
-	ports := (&Plan{Config: config.Defaults()}).listen(&node.Options{HTTPAddress: "127.0.0.1:0"})
+	ports := (&Plan{Config: config.Defaults()}).openHTTPPorts(&node.Options{HTTPAddress: "127.0.0.1:0"})
 	defer ports.close()
 	var from []string
 	for _, status := range []int{http.StatusAccepted, http.StatusOK} {
-		err := ports.metrics.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		err := ports.metrics.serveOrSwapHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("From", r.RemoteAddr)
 			w.WriteHeader(status)
 		}))

@@ -46,11 +46,11 @@ func (p *Plan) readOwnServerLine() {
 	}
 }
 
-// tableMismatchHandler returns a function that compares another server's node table with this server's.
+// peerTableChecker returns a function that compares another server's node table with this server's.
 //
 // Before the cluster is bootstrapped, any error from that function stops the server. Afterwards, only a
 // replica.MisconfiguredError does. So in an existing cluster, a changed line means that the server has moved.
-func (p *Plan) tableMismatchHandler(bootstrapping bool) func(zxid.ServerID, string) error {
+func (p *Plan) peerTableChecker(bootstrapping bool) func(zxid.ServerID, string) error {
 	t, id, learned := p.Table, p.Config.ID, p.ownLine.learned
 	mayLearn := bootstrapping || p.ownLine.listensOnly
 	return func(server zxid.ServerID, text string) error {

@@ -26,6 +26,6 @@ func TestSomeChangesOfLoginsWaitForARestart(t *testing.T) {
 		started.SASL.Users = map[string]string{"a": "one"}
 		next := started
 		test.change(&next)
-		assert.Equal(t, test.waits, whyRestartNeeded(&started, &next, nil) != "", name)
+		assert.Equal(t, test.waits, whyPolicyNeedsRestart(&started, &next, nil) != "", name)
 	}
 }

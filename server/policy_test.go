@@ -53,7 +53,7 @@ func TestReloadAppliesAllOrNothing(t *testing.T) {
 		plan, err := Resolve(writeSettings(t, dir, settingsWithRules, rulesForA))
 		require.NoError(t, err)
 		p := newProcess(plan)
-		current, err := p.currentPolicy(zerolog.Nop())
+		current, err := p.loadPolicyOnce(zerolog.Nop())
 		require.NoError(t, err)
 		before := current.Load()
 		writeSettings(t, dir, c.settings, c.rules)
@@ -79,9 +79,9 @@ func TestJoinNeedsTheAccessRules(t *testing.T) {
 	rules, err := same.Config.AccessRules()
 	require.NoError(t, err)
 	member := &remote.Self{Clients: wire.ClientRules{Access: rules.Fingerprint()}}
-	assert.NoError(t, checkClientRules(same.Config, member))
+	assert.NoError(t, checkAsStrictAsCluster(same.Config, member))
 	for _, p := range []*Plan{resolved("", ""), resolved(settingsWithRules, rulesForA+"trial = true")} {
-		if err := checkClientRules(p.Config, member); err == nil || !strings.Contains(err.Error(), "access_file") {
+		if err := checkAsStrictAsCluster(p.Config, member); err == nil || !strings.Contains(err.Error(), "access_file") {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -41,7 +41,7 @@ func (p *process) newProtectionGuard(log zerolog.Logger) *protection.Guard {
 	started := p.Config
 	p.lastSettings.Store(started)
 	owner, _ := directoriesOf(started).Owner() // the start reports the error
-	_, isUsed := lastVersion(started.Data)
+	_, isUsed := versionThatLastUsedDir(started.Data)
 	return protection.NewGuard(protection.Options{
 		Dir:      started.Data,
 		New:      !isUsed,
@@ -69,9 +69,9 @@ func (p *Plan) checkRequiredProtections(due protection.Set, rules *access.Rules)
 	return fmt.Errorf("after a start, the server would serve no clients, because %s", p.settingsSource().Explain(omitted))
 }
 
-// checkStoredProtections is checkRequiredProtections for the protections that the data directory records.
-func (p *Plan) checkStoredProtections() error {
-	if _, isUsed := lastVersion(p.Config.Data); !isUsed {
+// checkKeepsStoredProtections is checkRequiredProtections for the protections that the data directory records.
+func (p *Plan) checkKeepsStoredProtections() error {
+	if _, isUsed := versionThatLastUsedDir(p.Config.Data); !isUsed {
 		return nil
 	}
 	due, err := protection.Stored(p.Config.Data)

@@ -19,11 +19,11 @@ func openGuarded(t *testing.T, f Flags) (*node.Node, *reloader) {
 	level := zerolog.GlobalLevel()
 	t.Cleanup(func() { zerolog.SetGlobalLevel(level) })
 	f.ClientAddress = "127.0.0.1:0"
-	plan, err := new(joiner).resolve(t.Context(), f, Origin{})
+	plan, err := new(joiner).resolveJoiningIfNeeded(t.Context(), f, Origin{})
 	require.NoError(t, err)
 	p := newProcess(plan)
 	p.guard = p.newProtectionGuard(zerolog.Nop())
-	o, err := p.options(zerolog.Nop())
+	o, err := p.loadNodeOptions(zerolog.Nop())
 	require.NoError(t, err)
 	n, err := node.Open(o)
 	require.NoError(t, err)
@@ -87,7 +87,7 @@ func TestCheckAndReloadNameTheOmission(t *testing.T) {
 	writeSettings(t, dir, users+"access_file = 'access.toml'", "['/a']")
 	require.Contains(t, r.reload().Reason, "write 'enforce_auth = []'")
 	require.True(t, r.unappliedState().Mistake, "so that no tool restarts it")
-	require.Eventually(t, n.Serving, time.Minute, time.Millisecond, "it still requires logins")
+	require.Eventually(t, n.ServesReadWrite, time.Minute, time.Millisecond, "it still requires logins")
 	require.NoError(t, n.Close())
 
 	writeSettings(t, dir, users, "['/a']")
@@ -97,13 +97,13 @@ func TestCheckAndReloadNameTheOmission(t *testing.T) {
 	require.ErrorContains(t, check(Flags{ZooCfg: filepath.Join(dir, "zoo.cfg")}), "write 'enforce.auth.enabled=false' and 'accessFile='")
 
 	n, r = openGuarded(t, f)
-	require.False(t, n.Serving())
+	require.False(t, n.ServesReadWrite())
 	writeSettings(t, dir, users+"enforce_auth = ['sasl']\naccess_file = ''", "['/a']")
 	r.reload()
 	require.Contains(t, r.plan.guard.Refusal(), "omit the required logins that", "only a restart can require them")
 	writeSettings(t, dir, users+"enforce_auth = []", "['/a']")
 	r.reload()
-	require.Eventually(t, n.Serving, time.Minute, time.Millisecond)
+	require.Eventually(t, n.ServesReadWrite, time.Minute, time.Millisecond)
 	require.NoError(t, n.Close())
 	writeSettings(t, dir, "", "['/a']")
 	require.NoError(t, check(f))
@@ -123,7 +123,7 @@ func TestOpenSettingsStopAServerWithData(t *testing.T) {
 		"[sasl.users]\napp = 'pw'\naccess_file = 'access.toml'": "move access_file above",
 	} {
 		writeFiles(t, dir, map[string]string{"server.toml": text})
-		_, err := new(joiner).resolve(t.Context(), f, Origin{})
+		_, err := new(joiner).resolveJoiningIfNeeded(t.Context(), f, Origin{})
 		require.ErrorContains(t, err, mistake)
 		_, _, _, err = Check(t.Context(), f, CheckOptions{TextOnly: true})
 		require.ErrorContains(t, err, mistake)

@@ -20,7 +20,7 @@ func (p *Plan) LocalClientEndpoint() (address string, options *certificates.Opti
 		}
 		address = net.JoinHostPort(host, port)
 	}
-	options, err = encryption.ClientOptions(p.Config)
+	options, err = encryption.ClientPortTLSOptions(p.Config)
 	return address, options, err
 }
 
@@ -33,7 +33,7 @@ func (p *Plan) certificateExcludesLocalhost() bool {
 		return false
 	}
 	files := &p.Config.TLS.Certificates
-	password, _, _ := files.Passwords() // ClientOptions reports the error
+	password, _, _ := files.Passwords() // ClientPortTLSOptions reports the error
 	return !certificates.FileIsValidFor(files.Certificate, password, "localhost")
 }
 
@@ -46,8 +46,8 @@ func (p *Plan) ProbeTarget() (address string, dial client.Dialer, err error) {
 	return p.clientAddress(), dial, err
 }
 
-// ownHost returns the host in this server's row, or "" if only the other servers know it.
-func (p *Plan) ownHost() string {
+// advertisedHost returns the host in this server's row, or "" if only the other servers know it.
+func (p *Plan) advertisedHost() string {
 	own := p.ownRow()
 	if own == nil || p.ownLine.listensOnly || net.ParseIP(own.Host).IsUnspecified() {
 		return ""

@@ -11,19 +11,20 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// checkRealms refuses a data directory whose cluster may have given Kerberos principals other rights than the default does, until the
-// zoo.cfg says which they get (design note "Kerberos principals keep their rights").
-func (p *Plan) checkRealms() error {
-	if s := nodeoptions.Realms(&p.Config.SASL); !s.HasRules || !s.ByDefault || realms.WasMapped(p.Config.Data, p.beginsAnew()) {
+// checkKerberosMappingChosen refuses a data directory whose cluster may have given Kerberos principals other rights than the
+// default does, until the zoo.cfg says which they get (design note "Kerberos principals keep their rights").
+func (p *Plan) checkKerberosMappingChosen() error {
+	if s := nodeoptions.KerberosNameSettings(&p.Config.SASL); !s.HasRules || !s.ByDefault || realms.WasMapped(p.Config.Data, p.dataDirIsNewOrZooKeepers()) {
 		return nil
 	}
 	return config.Problems{{Value: p.Config.Data, Fix: realms.Advice,
 		What: "this directory's cluster may have given Kerberos principals other rights than ZooKeeper does, and the zoo.cfg does not say which they get"}}
 }
 
-// markRealms records that a new directory begins with the default. It does so even without Kerberos, which a later start may turn on.
-func (p *Plan) markRealms() error {
-	if !p.hasZooCfg() || !p.beginsAnew() {
+// recordDefaultKerberosMapping records that a new directory begins with the default. It does so even without Kerberos, which a
+// later start may turn on.
+func (p *Plan) recordDefaultKerberosMapping() error {
+	if !p.hasZooCfg() || !p.dataDirIsNewOrZooKeepers() {
 		return nil
 	}
 	err := vfs.OS{}.MkdirAll(p.Config.Data)
@@ -36,8 +37,8 @@ func (p *Plan) markRealms() error {
 	return nil
 }
 
-// beginsAnew reports whether the data directory is unused, or still ZooKeeper's.
-func (p *Plan) beginsAnew() bool {
+// dataDirIsNewOrZooKeepers reports whether the data directory is unused, or still ZooKeeper's.
+func (p *Plan) dataDirIsNewOrZooKeepers() bool {
 	owner, _ := directoriesOf(p.Config).Owner() // the start reports this error
 	return owner == replace.ZooKeeper || !datadir.IsUsed(vfs.OS{}, p.Config.Data)
 }

@@ -32,8 +32,8 @@ type reloadRequests struct {
 	callers reload.Callers
 }
 
-// open begins to collect requests. Before open is called, SIGHUP ends the process.
-func (q *reloadRequests) open() {
+// listenForSIGHUP begins to collect requests. Before open is called, SIGHUP ends the process.
+func (q *reloadRequests) listenForSIGHUP() {
 	q.hangup = make(chan os.Signal, 1)
 	signal.Notify(q.hangup, syscall.SIGHUP)
 	_ = q.callers.Listen() // if this fails, callers report that the result is unknown
@@ -98,7 +98,7 @@ func (r *reloader) run(ctx context.Context, requests *reloadRequests) {
 		case <-requests.hangup:
 			requests.callers.Answer(r.reload)
 		case <-again:
-			r.retry()
+			r.retryUnopenedFiles()
 		}
 	}
 }
@@ -119,8 +119,8 @@ func (r *reloader) reload() reload.Result {
 	return result
 }
 
-// retry repeats the parts of a reload that could not open a file.
-func (r *reloader) retry() {
+// retryUnopenedFiles repeats the parts of a reload that could not open a file.
+func (r *reloader) retryUnopenedFiles() {
 	if r.logFailure != "" {
 		r.reopenLog()
 	}
@@ -148,23 +148,23 @@ func (r *reloader) reopenLog() {
 func (r *reloader) reloadSettings() reload.Result {
 	next, err := r.plan.resolve()
 	if err != nil {
-		return r.reportFailure(err)
+		return r.recordFailedReload(err)
 	}
 	c := next.Config
 	nextPolicy, err := readPolicy(c)
 	if err != nil {
-		return r.reportFailure(err)
+		return r.recordFailedReload(err)
 	}
 	r.settingsFailure = ""
 	for _, warning := range c.SASL.MisplacedSettings() {
 		r.log.Warn().Msg(warning.String())
 	}
 
-	result := reload.Result{Outcome: reload.OK, Warnings: newWarnings(r.plan.Plan, next, nextPolicy.Rules)}
+	result := reload.Result{Outcome: reload.OK, Warnings: warningsAddedSinceStart(r.plan.Plan, next, nextPolicy.Rules)}
 	left := findUnapplied(r.plan, next)
 	r.applyPolicy(c, nextPolicy, &result, left)
 	r.applyProtections(next, nextPolicy, &result, left)
-	r.shellFiles.reportUnapplied(&result, left)
+	r.shellFiles.reportEditsSinceStart(&result, left)
 	r.validateKeys(next, &result, left) // last, so that a bad certificate does not delay revoking a password
 	if r.setLogLevel(c.Log.Level) {
 		result.Applied = append(result.Applied, "log.level")
@@ -180,7 +180,7 @@ func (r *reloader) reloadSettings() reload.Result {
 func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *reload.Result, left *unappliedChanges) {
 	inForce := r.plan.policy.Load()
 	changed := changedPolicyKeys(r.logins, c, inForce, next)
-	why := whyRestartNeeded(r.plan.Config, c, inForce)
+	why := whyPolicyNeedsRestart(r.plan.Config, c, inForce)
 	if why == "" {
 		r.plan.replacePolicy(c, next, r.log)
 		r.logins = c
@@ -188,7 +188,7 @@ func (r *reloader) applyPolicy(c *config.Config, next *policy.Policy, result *re
 	} else {
 		r.log.Warn().Msg("the users, passwords and access rules stay as they are until a restart, because " + why)
 		left.RestartPending = append(left.RestartPending, changed...)
-		left.Stale = append(left.Stale, stalePolicyKeys(r.logins, c, inForce, next)...)
+		left.Stale = append(left.Stale, keysThatRevokeAccess(r.logins, c, inForce, next)...)
 	}
 	if len(left.Stale) > 0 {
 		why = cmp.Or(why, "a reload cannot change the logins between servers")
@@ -255,7 +255,7 @@ func (p *Plan) checkKeysLoad() error {
 		return nil
 	}
 	files := &encryption.Keys{Config: p.Config, Log: zerolog.Nop()}
-	return files.Apply(new(node.Options), p.Table)
+	return files.ConfigureNodeTLS(new(node.Options), p.Table)
 }
 
 // handshakeWarnings describes the handshakes that would fail with the certificates of the settings.
@@ -263,12 +263,12 @@ func (p *Plan) handshakeWarnings() []string {
 	if p.Table == nil { // the server has yet to join
 		return nil
 	}
-	return encryption.HandshakeWarnings(p.Config, p.Table, p.ownHost())
+	return encryption.HandshakeWarnings(p.Config, p.Table, p.advertisedHost())
 }
 
-// reportFailure records and reports a failed reload. A file that cannot be read is retried automatically. A file with mistakes
+// recordFailedReload records and reports a failed reload. A file that cannot be read is retried automatically. A file with mistakes
 // is read again only at the next signal, because an operator may save it several times while correcting it.
-func (r *reloader) reportFailure(err error) reload.Result {
+func (r *reloader) recordFailedReload(err error) reload.Result {
 	left := *r.last.Load()
 	left.Mistake = true
 	r.last.Store(&left)
@@ -303,5 +303,5 @@ func (r *reloader) setLogLevel(name string) bool {
 
 // unappliedState returns what the last reload has left undone. Any goroutine but the event loop may call it.
 func (r *reloader) unappliedState() diagnosis.Reload {
-	return r.last.Load().state(r.plan.node.Load())
+	return r.last.Load().toDiagnosis(r.plan.node.Load())
 }

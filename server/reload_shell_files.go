@@ -33,9 +33,9 @@ func (s shellFiles) directory() string {
 	return cmp.Or(s.input.origin.Launch.Variables["ZOOCFGDIR"], filepath.Dir(s.input.flags.ZooCfg))
 }
 
-// reportUnapplied adds to the result of a reload what it has not applied. It fails the reload unless the changed files are known
+// reportEditsSinceStart adds to the result of a reload what it has not applied. It fails the reload unless the changed files are known
 // to leave the logins as they are.
-func (s shellFiles) reportUnapplied(result *reload.Result, left *unappliedChanges) {
+func (s shellFiles) reportEditsSinceStart(result *reload.Result, left *unappliedChanges) {
 	now := readShellFiles(s.input)
 	var changed []string
 	for _, path := range slices.Sorted(maps.Keys(s.texts)) {

@@ -24,7 +24,7 @@ func startedWith(t *testing.T, f Flags, launch config.Launch) (*process, *reload
 	plan, err := Origin{Launch: launch}.Resolve(f)
 	require.NoError(t, err)
 	p := newProcess(plan)
-	_, err = p.currentPolicy(zerolog.Nop())
+	_, err = p.loadPolicyOnce(zerolog.Nop())
 	require.NoError(t, err)
 	return p, newReloader(p, zerolog.Nop())
 }

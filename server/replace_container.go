@@ -37,10 +37,10 @@ func (p *Plan) hasPassedDryRun() bool {
 	return err == nil
 }
 
-// openAfterDryRun returns a callback that receives the result of the dry run. The callback opens the ports only if the
+// openPortsIfDryRunPasses returns a callback that receives the result of the dry run. The callback opens the ports only if the
 // dry run has shown that the server could continue without ZooKeeper. If the dry run has failed, the server exits
 // before any probe has succeeded, so the rolling update stops while the other servers still have a quorum.
-func (p *Plan) openAfterDryRun(log zerolog.Logger, openPorts func() error) func(*replace.Survey, error) error {
+func (p *Plan) openPortsIfDryRunPasses(log zerolog.Logger, openPorts func() error) func(*replace.Survey, error) error {
 	return func(survey *replace.Survey, failure error) error {
 		if failure != nil {
 			return fmt.Errorf("it could not continue without ZooKeeper: %w. ZooKeeper's data was not changed. "+

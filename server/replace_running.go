@@ -26,9 +26,9 @@ const (
 	exitPoll    = 50 * time.Millisecond
 )
 
-// checkZooKeeperEnded returns an error if the system knows that a process has one of ZooKeeper's
+// checkZooKeeperLogsClosed returns an error if the system knows that a process has one of ZooKeeper's
 // transaction logs open for writing.
-func (p *Plan) checkZooKeeperEnded() error {
+func (p *Plan) checkZooKeeperLogsClosed() error {
 	dir := cmp.Or(p.Config.DataLogDir, p.Config.Data)
 	logs, _ := fs.Glob(os.DirFS(dir), "version-2/log.*") // the pattern is valid
 	for _, name := range logs {
@@ -40,10 +40,10 @@ func (p *Plan) checkZooKeeperEnded() error {
 	return nil
 }
 
-// awaitZooKeeperEnd is checkZooKeeperEnded, but gives a ZooKeeper that is exiting the time to do so.
-func (p *Plan) awaitZooKeeperEnd(ctx context.Context, limit time.Duration) error {
+// awaitZooKeeperLogsClosed is checkZooKeeperLogsClosed, but gives a ZooKeeper that is exiting the time to do so.
+func (p *Plan) awaitZooKeeperLogsClosed(ctx context.Context, limit time.Duration) error {
 	for began := time.Now(); ; {
-		err := p.checkZooKeeperEnded()
+		err := p.checkZooKeeperLogsClosed()
 		if err == nil {
 			return nil
 		}
@@ -65,9 +65,9 @@ func (p *Plan) checkNoNewerZooKeeperWrites() error {
 	return directoriesOf(p.Config).CheckLateWrites()
 }
 
-// watchZooKeeper returns a channel that tells a server that runs alone why it must stop, if the
+// watchForLateZooKeeperWrites returns a channel that tells a server that runs alone why it must stop, if the
 // ZooKeeper that it has replaced turns out to run.
-func (p *Plan) watchZooKeeper(ctx context.Context) <-chan error {
+func (p *Plan) watchForLateZooKeeperWrites(ctx context.Context) <-chan error {
 	if len(p.Table.Rows) > 1 {
 		return nil
 	}

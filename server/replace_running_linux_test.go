@@ -43,12 +43,12 @@ func TestOnlyAWriterCountsAsRunningZooKeeper(t *testing.T) {
 		p, err := Resolve(Flags{ZooCfg: writeZooCfg(t, settings)})
 		require.NoError(t, err)
 		log := openZooKeeperLog(t, dir, os.O_WRONLY)
-		require.ErrorContains(t, p.awaitZooKeeperEnd(t.Context(), 0), log.Name(), key)
+		require.ErrorContains(t, p.awaitZooKeeperLogsClosed(t.Context(), 0), log.Name(), key)
 
 		reader, err := os.Open(log.Name()) // such as a backup job
 		require.NoError(t, err)
 		require.NoError(t, log.Close())
-		require.NoError(t, p.awaitZooKeeperEnd(t.Context(), exitTimeMax), key)
+		require.NoError(t, p.awaitZooKeeperLogsClosed(t.Context(), exitTimeMax), key)
 		require.NoError(t, reader.Close())
 	}
 }

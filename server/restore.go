@@ -26,7 +26,7 @@ func PlanRestore(f Flags) (*Plan, error) {
 		return nil, fmt.Errorf("server %d is an observer; restore on a voter", p.ownRow().ConfiguredID())
 	}
 	p.Warnings = append(p.Warnings, p.restoreTarget().ForeignFileWarnings()...)
-	return p, datadirs.CheckEmpty(p.dataDirSettings())
+	return p, datadirs.CheckHasNoServerData(p.dataDirSettings())
 }
 
 func resolveToRestore(f Flags) (*Plan, error) {
@@ -64,7 +64,7 @@ func (p *Plan) warnOfOtherDirectory() {
 }
 
 // Restore fills the data directory of a plan from PlanRestore; see restore.Target.Fill.
-func (p *Plan) Restore(fill restore.Writer) error { return p.restoreTarget().Fill(fill) }
+func (p *Plan) Restore(fill restore.FillFunc) error { return p.restoreTarget().Fill(fill) }
 
 func (p *Plan) restoreTarget() restore.Target {
 	target := restore.Target{Directories: p.dataDirSettings(), SegmentBytes: p.Config.SegmentBytes, User: "zabkeeper"}

@@ -61,13 +61,13 @@ func TestFailedRestoreKeepsItsMark(t *testing.T) {
 			data := t.TempDir()
 			err := planRestore(t, data).Restore(fill(data))
 			require.ErrorContains(t, err, "No server starts")
-			require.Error(t, datadir.CheckRestoring(vfs.OS{}, data))
+			require.Error(t, datadir.CheckNoUnfinishedRestore(vfs.OS{}, data))
 			require.NoFileExists(t, filepath.Join(data, datadir.IdentityFile))
 			require.NoDirExists(t, filepath.Join(data, datadir.RestoringDir, "data"), "the temporary copy takes space")
 
 			require.NoError(t, os.RemoveAll(filepath.Join(data, "snap")))
 			require.NoError(t, planRestore(t, data).Restore(writeOneZnode(t, nil)))
-			require.NoError(t, datadir.CheckRestoring(vfs.OS{}, data))
+			require.NoError(t, datadir.CheckNoUnfinishedRestore(vfs.OS{}, data))
 			require.FileExists(t, filepath.Join(data, datadir.IdentityFile))
 		})
 	}
@@ -80,7 +80,7 @@ func TestRestoreDoesNotReplaceAFinishedOne(t *testing.T) {
 	require.NoError(t, planRestore(t, data).Restore(writeOneZnode(t, nil)))
 
 	require.ErrorContains(t, late.Restore(writeOneZnode(t, nil)), "there is data in")
-	require.NoError(t, datadir.CheckRestoring(vfs.OS{}, data))
+	require.NoError(t, datadir.CheckNoUnfinishedRestore(vfs.OS{}, data))
 }
 
 func TestRestoreForAServerWithTLSInItsFlags(t *testing.T) {
@@ -137,5 +137,5 @@ func TestRestoredServerServesNoClientsAlone(t *testing.T) {
 		status, err := client.Status(t.Context(), n.DialInternal, remote.ThisProcess)
 		return err == nil && strings.Contains(status.Why, "has only one vote")
 	})
-	require.False(t, n.Serving())
+	require.False(t, n.ServesReadWrite())
 }

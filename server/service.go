@@ -28,15 +28,15 @@ func reportToSystemd(n *node.Node) {
 			_, _ = daemon.SdNotify(false, daemon.SdNotifyStopping)
 			return
 		case <-tick.C:
-			if n.Alive() {
+			if n.EventLoopResponds() {
 				_, _ = daemon.SdNotify(false, "WATCHDOG=1\nSTATUS="+n.Role())
 			}
 		}
 	}
 }
 
-// setSystemdStatus reports what a server that does not serve clients yet is waiting for. It also reports the server as ready,
+// notifySystemdReadyButWaiting reports what a server that does not serve clients yet is waiting for. It also reports the server as ready,
 // because an operator may start the other servers only after that.
-func setSystemdStatus(waiting string) {
+func notifySystemdReadyButWaiting(waiting string) {
 	_, _ = daemon.SdNotify(false, "READY=1\nWATCHDOG=1\nSTATUS=waiting: "+waiting)
 }

@@ -63,7 +63,7 @@ func TestOnlyAnOpenStandaloneServerWarnsOfItsPorts(t *testing.T) {
 	for setting, warns := range map[string]bool{"": false, "joinWithoutToken=true": true, "standaloneEnabled=false": true} {
 		p := resolveZooCfg(t, "dataDir=data\nserver.1=127.0.0.1:2888:3888\nquorumListenOnAllIPs=true\n"+setting)
 		var log strings.Builder
-		_, err := newProcess(p).options(zerolog.New(&log))
+		_, err := newProcess(p).loadNodeOptions(zerolog.New(&log))
 		require.NoError(t, err)
 		require.Equal(t, warns, strings.Contains(log.String(), "any program"), setting)
 	}
@@ -121,7 +121,7 @@ func startReachableStandalone(t *testing.T, setting string) string {
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		if err := start(ctx, newProcess(p), zerolog.Nop()); err != nil {
+		if err := runServerOnce(ctx, newProcess(p), zerolog.Nop()); err != nil {
 			t.Errorf("the server stopped: %v", err)
 		}
 	})

@@ -17,8 +17,8 @@ type StartSummary struct {
 	Login     string `json:"login"`     // whether clients must log in
 }
 
-// InitialState returns what the server would begin with if it started now.
-func (p *Plan) InitialState() StartSummary {
+// SummarizeStart returns what the server would begin with if it started now.
+func (p *Plan) SummarizeStart() StartSummary {
 	return StartSummary{
 		Directory: p.Config.Data,
 		Data:      p.describeData(),
@@ -33,7 +33,7 @@ func (p *Plan) describeData() string {
 	switch {
 	case err != nil: // starting the server, or 'config check', reports the error
 		return "unknown"
-	case p.checkNotOnlyOutdatedFiles() != nil:
+	case p.refuseFencedZooKeeperFiles() != nil:
 		return "only ZooKeeper's outdated files, which the server does not use"
 	case p.whyNoBootstrap() != nil && len(p.Table.Rows) == 1:
 		return "no data, so the server does not start"
@@ -69,7 +69,7 @@ func (p *Plan) logStartSummary(log zerolog.Logger) {
 	if !p.hasZooCfg() {
 		return
 	}
-	start := p.InitialState()
+	start := p.SummarizeStart()
 	log.Info().Str("directory", start.Directory).Str("login", start.Login).
 		Msg("found in the data directory: " + start.Data)
 }

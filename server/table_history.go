@@ -31,8 +31,8 @@ type pastTable struct {
 	Servers []zxid.ServerID `json:"servers"`
 }
 
-// readTableHistory tells the node about earlier tables, and records those that it reads from now on.
-func readTableHistory(o *node.Options) *tableHistory {
+// attachTableHistory tells the node about earlier tables, and records those that it reads from now on.
+func attachTableHistory(o *node.Options) *tableHistory {
 	h := &tableHistory{file: filepath.Join(o.DataDir, "tables")}
 	if text, err := os.ReadFile(h.file); err != nil || json.Unmarshal(text, &h.tables) != nil {
 		h.tables = nil // without a history, a table removes nobody

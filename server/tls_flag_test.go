@@ -88,7 +88,7 @@ func TestFlagTLSEncryptsWithUnifiedAndFiles(t *testing.T) {
 	} {
 		p, err := Resolve(f)
 		require.NoError(t, err)
-		if o, err := newProcess(p).options(zerolog.Nop()); err != nil || o.DialPeer == nil {
+		if o, err := newProcess(p).loadNodeOptions(zerolog.Nop()); err != nil || o.DialPeer == nil {
 			t.Errorf("%s connects to other servers without TLS: %v", f.Settings+f.ZooCfg, err)
 		}
 	}
@@ -103,7 +103,7 @@ func TestWarningsDuringTheSwitchToTLS(t *testing.T) {
 		p, err := Resolve(Flags{Settings: filepath.Join(dir, "server.toml"), TLS: filepath.Join(dir, "secret")})
 		require.NoError(t, err)
 		var log strings.Builder
-		if _, err := newProcess(p).options(zerolog.New(&log)); err != nil || strings.Contains(log.String(), "any program") != warns {
+		if _, err := newProcess(p).loadNodeOptions(zerolog.New(&log)); err != nil || strings.Contains(log.String(), "any program") != warns {
 			t.Errorf("%q: got %v, and the log %q", settings, err, log.String())
 		}
 	}

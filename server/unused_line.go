@@ -37,7 +37,7 @@ func (p *Plan) skipUnusableServerLine(ctx context.Context) *config.Problem {
 	if _, err := os.Stat(filepath.Join(c.Data, unusedLineFile)); err != nil && kubernetes.DataDirHasCluster(c.Data) {
 		return nil
 	}
-	if !isRemoteHost(ctx, host) {
+	if !isUnbindableHost(ctx, host) {
 		return nil
 	}
 	p.Table = config.Standalone(c.ID)
@@ -46,8 +46,8 @@ func (p *Plan) skipUnusableServerLine(ctx context.Context) *config.Problem {
 		Fix: "correct it if servers or backups on other machines must connect"}
 }
 
-// isRemoteHost reports whether a host has no address, or one that this machine does not have.
-func isRemoteHost(ctx context.Context, host string) bool {
+// isUnbindableHost reports whether a host has no address, or one that this machine does not have.
+func isUnbindableHost(ctx context.Context, host string) bool {
 	if _, err := resolver.LookupHost(ctx, host); err != nil {
 		return ctx.Err() == nil
 	}

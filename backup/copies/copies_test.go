@@ -121,7 +121,7 @@ func (l ledger) identified() ledger {
 	txn := tree.Transaction{
 		Op:         tree.OpMulti,
 		Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
-		Body:       lineage.EpochIDMulti(l.state().Tree, l.last().Zxid.Epoch(), lineage.ID(l.clock)),
+		Body:       lineage.EncodeAddEpochIDMulti(l.state().Tree, l.last().Zxid.Epoch(), lineage.ID(l.clock)),
 	}
 	return l.with(l.last().Zxid+1, record.Transaction, tree.AppendTransaction(nil, &txn))
 }
@@ -208,7 +208,7 @@ func (l ledger) examine(t *testing.T, dir string, f form, wanted []Mark) Report 
 	if f == asLog && l.identifies { // the others cover the replay of the log before a snapshot
 		loaded.State = replica.NewState()
 		for _, r := range l.records {
-			loaded.LastChange.Apply(loaded.State, r)
+			loaded.LastChange.ApplyAndTrack(loaded.State, r)
 		}
 	}
 	return Examine(&loaded, dir, wanted)
@@ -351,7 +351,7 @@ func TestSessionThatExpiresAfterASnapshotIsNoChange(t *testing.T) {
 	l := before.then("expire")
 	dir := ledger{records: l.records}.store(t)
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "snap"), 0o700))
-	_, err := disk.WriteState(vfs.OS{}, filepath.Join(dir, "snap"), l.state())
+	_, err := disk.WriteStateSnapshot(vfs.OS{}, filepath.Join(dir, "snap"), l.state())
 	require.NoError(t, err)
 	mark := l.examine(t, dir, asLog, nil).LastChange
 	require.Equal(t, before.last().Zxid, mark.Zxid())

@@ -87,7 +87,7 @@ func continues(z zxid.Zxid, chain uint64, rec record.Record) bool {
 }
 
 func (r *replay) add(rec record.Record) {
-	if !continues(r.last, r.chain, rec) || disk.CheckFormat(rec) != nil {
+	if !continues(r.last, r.chain, rec) || disk.CheckRecordFormatSupported(rec) != nil {
 		r.forget()
 	}
 	r.last, r.chain = rec.Zxid, rec.Chain
@@ -124,7 +124,7 @@ func (r *replay) begin(rec record.Record) {
 			continue
 		}
 		// A snapshot may be damaged, and a running server removes its old ones.
-		state, err := disk.ReadState(vfs.OS{}, r.folder, info.Name, tree.OneByOne)
+		state, err := disk.ReadSnapshotState(vfs.OS{}, r.folder, info.Name, tree.OneByOne)
 		if err == nil && continues(state.Zxid, state.Chain, rec) {
 			r.use(state)
 			return
@@ -160,8 +160,8 @@ func (r *replay) noteTree() {
 }
 
 func (r *replay) apply(rec record.Record) {
-	var change disk.Change
-	change.Apply(r.state, rec)
+	var change disk.PersistentChange
+	change.ApplyAndTrack(r.state, rec)
 	switch {
 	case r.state.Err() != nil:
 		r.forget()

@@ -79,7 +79,7 @@ func (l *Lease) invite(ctx context.Context, token replica.Token) (*client.Client
 	return session, nil
 }
 
-// createLeaseInvitation creates the invitation as an ephemeral znode. Unlike join.Invite, it reserves no server
+// createLeaseInvitation creates the invitation as an ephemeral znode. Unlike join.CreateToken, it reserves no server
 // number, because no member uses it.
 func createLeaseInvitation(ctx context.Context, session *client.Client, token replica.Token) error {
 	ctx, cancel := context.WithTimeout(ctx, inviteTimeout)

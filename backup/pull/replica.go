@@ -79,7 +79,7 @@ func apply(s *replica.State, records []record.Record) (lastMs int64, err error) 
 		if i%tree.PrefetchMax == 0 {
 			s.Prefetch(records[i:])
 		}
-		if err := disk.CheckFormat(next); err != nil {
+		if err := disk.CheckRecordFormatSupported(next); err != nil {
 			return 0, err
 		}
 		if txn, _ := s.Apply(next, nil); txn != nil && next.Kind == record.Transaction {

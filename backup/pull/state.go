@@ -26,7 +26,7 @@ func (r *Reader) State(ctx context.Context, s Snapshot) (state *replica.State, e
 	f := &remoteFile{r: r, ctx: ctx, entry: wire.SnapshotEntry{Zxid: int64(s.Zxid), Bytes: s.Bytes}}
 	reader, err := snapshot.OpenFile(f, s.Zxid)
 	if err == nil {
-		state, err = disk.ReadStateFrom(reader, tree.OneByOne)
+		state, err = disk.ReadSnapshotStateFrom(reader, tree.OneByOne)
 	}
 	switch {
 	case f.failure != nil:

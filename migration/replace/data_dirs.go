@@ -104,7 +104,7 @@ func (o *Options) discardEarlierRun() error {
 	if err := o.removeBlocks(); err != nil {
 		return err
 	}
-	return datadir.Discard(o.Disk.FS, o.Disk.Dir)
+	return datadir.RemoveServerData(o.Disk.FS, o.Disk.Dir)
 }
 
 // NoteFounding records in ZooKeeper's file currentEpoch that the cluster is bootstrapped, and that this server has a

@@ -27,7 +27,7 @@ To keep that, see "The way back to ZooKeeper" in zabkeeper's documentation, docs
 // writeFence durably fences the files of a standalone ZooKeeper, whose logs have the given end. It
 // changes nothing if they have grown since they were read.
 func (o *Options) writeFence(end zkfiles.LogEnd) error {
-	if end.Advance(o.logs(), func(*zookeeper.Transaction) {}) != end {
+	if end.ReadNewTransactions(o.logs(), func(*zookeeper.Transaction) {}) != end {
 		return o.stillRuns()
 	}
 	text := fmt.Appendf(nil, fenceText, o.DataDirs.Data, end.NextLogName())

@@ -111,7 +111,7 @@ func (in *incoming) Abort() { _ = in.discard() }
 func (in *incoming) Finish() error {
 	defer in.links.silences.excuseSender()()
 	var begin [4]byte
-	if _, err := in.ReadAt(begin[:], 0); err == nil && zkfiles.IsLog(begin[:]) {
+	if _, err := in.ReadAt(begin[:], 0); err == nil && zkfiles.HasLogMagic(begin[:]) {
 		return in.finishTail()
 	}
 	loader := newReader(zerolog.Nop())

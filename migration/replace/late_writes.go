@@ -42,7 +42,7 @@ func (p DataDirs) CheckLateWrites() error {
 		return nil
 	}
 	hasWrites := false
-	now := end.Advance(p.logs(), func(txn *zookeeper.Transaction) { hasWrites = hasWrites || changesZnodes(txn) })
+	now := end.ReadNewTransactions(p.logs(), func(txn *zookeeper.Transaction) { hasWrites = hasWrites || changesZnodes(txn) })
 	if !hasWrites {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (p DataDirs) WatchLog(ctx context.Context) <-chan error {
 		return nil
 	}
 	advance := func(from zkfiles.LogEnd) zkfiles.LogEnd {
-		return from.Advance(p.logs(), func(*zookeeper.Transaction) {})
+		return from.ReadNewTransactions(p.logs(), func(*zookeeper.Transaction) {})
 	}
 	end = advance(end)
 	grown := make(chan error, 1)

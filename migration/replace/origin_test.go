@@ -77,7 +77,7 @@ func TestFilesOfABackupRunAlone(t *testing.T) {
 		require.NoError(t, err)
 		contents := state.Tree.ZooKeeperContents(last, nil, nil)
 		contents.Nodes = withConfig(contents.Nodes, test.config)
-		err = errors.Join(os.RemoveAll(folder(opts.Data)), zkfiles.Write(opts.Data, contents),
+		err = errors.Join(os.RemoveAll(folder(opts.Data)), zkfiles.CreateDataDir(opts.Data, contents),
 			os.WriteFile(filepath.Join(opts.Data, "myid"), []byte("1"), 0o600)) // as in every container
 		if test.log != 0 {
 			err = errors.Join(err, os.WriteFile(filepath.Join(folder(opts.Data), fmt.Sprintf("log.%x", test.log)), nil, 0o600))

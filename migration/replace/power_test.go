@@ -19,7 +19,7 @@ func TestPowerCutKeepsAcknowledgedTransactions(t *testing.T) {
 	check := func(fsys vfs.FS) (last int64, snapshot string) {
 		directory, err := zkfiles.FindOn(fsys, f.Data, f.Logs)
 		require.NoError(t, err)
-		found, err := directory.Check()
+		found, err := directory.Verify()
 		require.NoError(t, err)
 		return found.Zxid, found.Snapshot
 	}
@@ -28,7 +28,7 @@ func TestPowerCutKeepsAcknowledgedTransactions(t *testing.T) {
 		f.write(1, allCommitted)
 		_, newest := check(disk)
 		for range 4 {
-			last, snapshot := check(disk.Crash(random))
+			last, snapshot := check(disk.CloneAfterPowerCut(random))
 			require.EqualValues(t, f.last, last)
 			require.Equal(t, newest, snapshot)
 		}

@@ -145,7 +145,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 			return nil
 		}}
 		done = opts.Standalone() == nil
-		after := mem.Crash(rand.New(rand.NewPCG(1, uint64(at))))
+		after := mem.CloneAfterPowerCut(rand.New(rand.NewPCG(1, uint64(at))))
 		opts.Disk.FS = after
 		_, identityErr := after.Stat(filepath.Join(opts.Data, datadir.IdentityFile))
 		text, err := vfs.ReadFile(after, opts.fenceFile(), 1<<16)

@@ -35,7 +35,7 @@ func withFuzzySnapshot(t *testing.T, changes ...zookeeper.Change) *Options {
 	var snapshot bytes.Buffer
 	log := zkfiles.Log{FS: vfs.OS{}, Folder: folder(opts.Data)}
 	err := errors.Join(os.RemoveAll(log.Folder), os.Mkdir(log.Folder, 0o750),
-		zkfiles.WriteTree(&snapshot, func(w io.Writer) error { return binary.Write(w, binary.BigEndian, zookeeper.AppendEnd(tree)) }),
+		zkfiles.WriteLegacySnapshot(&snapshot, func(w io.Writer) error { return binary.Write(w, binary.BigEndian, zookeeper.AppendEnd(tree)) }),
 		os.WriteFile(filepath.Join(log.Folder, "snapshot.1"), snapshot.Bytes(), 0o600),
 		log.Append(2, zookeeper.AppendTransaction(nil, &zookeeper.Transaction{Zxid: 2}, changes)), log.Close())
 	require.NoError(t, err)

@@ -147,7 +147,7 @@ func (s *server) receiveTree(c *learner.Conversation, last int64) error {
 		return err
 	}
 	loader := newReader(s.Log)
-	err = zkfiles.WriteTree(draft, func(w io.Writer) error { return c.ReceiveTree(loader, w) })
+	err = zkfiles.WriteLegacySnapshot(draft, func(w io.Writer) error { return c.ReceiveTree(loader, w) })
 	if err == nil {
 		err = errors.Join(loader.Copied(last), draft.Sync())
 	}

@@ -37,12 +37,12 @@ func (g *lostEntries) add(count int, cause error) {
 	g.unreported += count
 	g.cause = cause
 	if g.quietUntil == nil {
-		g.flush()
+		g.reportUnreported()
 	}
 }
 
-// flush reports the entries that were lost since the last report, if there are any.
-func (g *lostEntries) flush() {
+// reportUnreported reports the entries that were lost since the last report, if there are any.
+func (g *lostEntries) reportUnreported() {
 	g.quietUntil = nil
 	if g.unreported == 0 {
 		return

@@ -21,8 +21,8 @@ type diskSpaceGuard struct {
 	bytes      int // admitted since then
 }
 
-// admits reports whether an entry of this length may be written.
-func (g *diskSpaceGuard) admits(now time.Time, length int) bool {
+// admitEntry reports whether an entry of this length may be written.
+func (g *diskSpaceGuard) admitEntry(now time.Time, length int) bool {
 	mustYield := g.mustYield.Load()
 	if mustYield != nil && (g.bytes >= measureBytes || now.Sub(g.measuredAt) >= measureEvery) {
 		g.yields = (*mustYield)()

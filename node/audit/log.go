@@ -69,11 +69,11 @@ func (l *Log) Add(e *clients.Audited) {
 	first := len(l.queued) == 1
 	l.mu.Unlock()
 	if first {
-		l.notify()
+		l.wakeWriter()
 	}
 }
 
-func (l *Log) notify() {
+func (l *Log) wakeWriter() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -90,7 +90,7 @@ func (l *Log) Close() error {
 	// The file may be a pipe with a stalled reader. A file on a disk has no deadline.
 	_ = l.file.SetWriteDeadline(time.Now().Add(logqueue.CloseTimeout))
 	l.mu.Unlock()
-	l.notify()
+	l.wakeWriter()
 	<-l.done
 	return l.file.Close()
 }
@@ -102,7 +102,7 @@ func (l *Log) run() {
 		select {
 		case <-l.wake:
 		case <-l.gaps.quietUntil:
-			l.gaps.flush()
+			l.gaps.reportUnreported()
 			continue
 		}
 		l.mu.Lock()
@@ -117,7 +117,7 @@ func (l *Log) run() {
 			spare = nil
 		}
 		if closed {
-			l.gaps.flush()
+			l.gaps.reportUnreported()
 			return
 		}
 	}
@@ -139,7 +139,7 @@ func (l *Log) write(batch []clients.Audited) (lost int, cause error) {
 		} else {
 			line = formatText(&batch[i])
 		}
-		if !l.guard.admits(now, len(line)) {
+		if !l.guard.admitEntry(now, len(line)) {
 			lost, cause = len(batch)-i, errNoSpace
 			break
 		}

@@ -62,23 +62,23 @@ func (g Gate) Admit(need Action, c *Connection, ids []tree.Identity) *RefusalErr
 	if c.RemoteNeedsTLS && c.TLS == nil && !c.IsLocal() {
 		return ErrPlainRemotely
 	}
-	if refusal := c.checkTLSRequirements(); refusal != nil {
+	if refusal := c.checkTLSForHTTP(); refusal != nil {
 		return refusal
 	}
 	switch {
 	case need == UseTree && !g.Logins.SatisfiesRequiredAuth(ids):
 		return ErrNoLogin
-	case need == Manage && g.Logins != nil && IsBackupUser(g.Logins.Policy(), ids):
+	case need == Manage && g.Logins != nil && IsBackupOnlyUser(g.Logins.Policy(), ids):
 		return ErrBackupUser
 	case need == Manage && !IsSuperUser(ids):
-		return g.Operators.refuse(c)
+		return g.Operators.checkAdminOrigin(c)
 	}
 	return nil
 }
 
-// checkTLSRequirements applies the TLS requirements of the client ports to a connection that came to an HTTP port. It
+// checkTLSForHTTP applies the TLS requirements of the client ports to a connection that came to an HTTP port. It
 // returns nil if at least one client port would have accepted the connection.
-func (c *Connection) checkTLSRequirements() *RefusalError {
+func (c *Connection) checkTLSForHTTP() *RefusalError {
 	if !c.HTTP {
 		return nil // a client port has already checked its own requirements
 	}
@@ -101,8 +101,8 @@ func IsSuperUser(ids []tree.Identity) bool {
 	return slices.ContainsFunc(ids, func(id tree.Identity) bool { return id.Scheme == tree.Super.Scheme })
 }
 
-// IsBackupUser reports whether a client has logged in as a user for backups, and not as the super user.
-func IsBackupUser(p *policy.Policy, ids []tree.Identity) bool {
+// IsBackupOnlyUser reports whether a client has logged in as a user for backups, and not as the super user.
+func IsBackupOnlyUser(p *policy.Policy, ids []tree.Identity) bool {
 	isListed := func(id tree.Identity) bool { return slices.Contains(p.BackupUsers, id.Scheme+":"+id.ID) }
 	return len(p.BackupUsers) > 0 && !IsSuperUser(ids) && slices.ContainsFunc(ids, isListed)
 }

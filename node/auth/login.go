@@ -64,7 +64,7 @@ func (p *Providers) RespondSASLFrom(l *Login, token []byte, from *Connection) ([
 		}
 	}
 	reply, err := l.conversation.Respond(token)
-	if err == nil && l.isRemovedFrom(p.Policy()) {
+	if err == nil && l.userWasRemovedFrom(p.Policy()) {
 		err = errRemovedDuringLogin
 	}
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 // are not forwarding the connection for someone else, as an SSH tunnel does; see package localauth.
 type AdminAddresses []netip.Prefix
 
-// Include reports whether a client with these identities may manage the cluster. The super user may from anywhere.
-func (o AdminAddresses) Include(c *Connection, ids []tree.Identity) bool {
+// MayManage reports whether a client with these identities may manage the cluster. The super user may from anywhere.
+func (o AdminAddresses) MayManage(c *Connection, ids []tree.Identity) bool {
 	return IsSuperUser(ids) || o.RefusalReason(c) == ""
 }
 
@@ -25,7 +25,7 @@ func (o AdminAddresses) RefusalReason(c *Connection) string {
 	return ""
 }
 
-func (o AdminAddresses) refuse(c *Connection) *RefusalError {
+func (o AdminAddresses) checkAdminOrigin(c *Connection) *RefusalError {
 	address, err := netip.ParseAddr(c.Address)
 	if err != nil || c.Routed {
 		return ErrRouted

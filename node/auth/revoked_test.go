@@ -14,9 +14,9 @@ func TestSuperUsersAreRevokedByName(t *testing.T) {
 	newPassword := *before
 	newPassword.SuperDigest = "super:new"
 	for _, id := range []tree.Identity{{Scheme: "digest", ID: "super:old"}, {Scheme: "x509", ID: "CN=admin"}, {Scheme: "sasl", ID: "admin"}} {
-		require.True(t, IsLoginRevoked(before, new(policy.Policy), new(Login), []tree.Identity{id, tree.Super}), id)
-		require.False(t, IsLoginRevoked(before, &newPassword, new(Login), []tree.Identity{id, tree.Super}), id)
+		require.True(t, IsLoginRevokedOrRoleChanged(before, new(policy.Policy), new(Login), []tree.Identity{id, tree.Super}), id)
+		require.False(t, IsLoginRevokedOrRoleChanged(before, &newPassword, new(Login), []tree.Identity{id, tree.Super}), id)
 	}
 	operator := []tree.Identity{{Scheme: "ip", ID: "127.0.0.1"}, tree.Super}
-	require.False(t, IsLoginRevoked(before, new(policy.Policy), new(Login), operator))
+	require.False(t, IsLoginRevokedOrRoleChanged(before, new(policy.Policy), new(Login), operator))
 }

@@ -274,7 +274,7 @@ func TestLogNamesUsersOfOldPasswords(t *testing.T) {
 	if lines := srv.logged("password"); len(lines) != 1 || !strings.Contains(lines[0], `sasl:a","message":"a client still uses an old`) {
 		t.Errorf("after the reload: %q", lines)
 	}
-	srv.service.log.ForgetNotices()
+	srv.service.log.ResetNoticeRateLimits()
 	srv.loggedInAs("a", "new")
 	if lines := srv.logged("password"); lines != nil {
 		t.Errorf("after a login with the new password: %q", lines)
@@ -334,7 +334,7 @@ func TestLongMessagesHideNamesInsideRules(t *testing.T) {
 	page := srv.dial()
 	page.conn.client.Connection().Internal = true
 	srv.service.log.LogOversized("reply", clientlog.LongReply, "", clientlog.Details{Path: "/t/a/hidden"})
-	if got := page.conn.VisiblePathOf(&srv.service.LongMessages(time.Minute)[0]); got != "/t/a/…" {
+	if got := page.conn.RedactedPathOf(&srv.service.LongMessages(time.Minute)[0]); got != "/t/a/…" {
 		t.Errorf("got %s", got)
 	}
 }

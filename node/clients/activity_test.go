@@ -25,7 +25,7 @@ func TestActivityIsBoundedAndMissesNoLargeFrame(t *testing.T) {
 	}
 	srv.settle()
 	requests, bytes := map[string]float64{}, map[uint64]float64{}
-	list := srv.service.Activity()
+	list := srv.service.SampledActivity()
 	for _, a := range list {
 		namespace, _, _ := strings.Cut(strings.TrimPrefix(a.Path, "/"), "/")
 		requests[namespace] += a.Requests
@@ -43,10 +43,10 @@ func TestActivityIsBoundedAndMissesNoLargeFrame(t *testing.T) {
 		srv.now += time.Second
 		srv.service.SweepTimeouts(time.Second)
 	}
-	if list := srv.service.Activity(); len(list) > 0 {
+	if list := srv.service.SampledActivity(); len(list) > 0 {
 		t.Errorf("%d samples are left", len(list))
 	}
 	rare.call(wire.OpExists, get("/light"))
-	require.True(t, slices.ContainsFunc(srv.service.Activity(), func(a Activity) bool { return a.Path == "/light" && a.Requests > 0 }),
+	require.True(t, slices.ContainsFunc(srv.service.SampledActivity(), func(a Activity) bool { return a.Path == "/light" && a.Requests > 0 }),
 		"after the flood, light traffic is counted exactly")
 }

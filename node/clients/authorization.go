@@ -15,35 +15,35 @@ import (
 // AccessRules returns the rules in force; nil for none.
 func (s *Service) AccessRules() *access.Rules { return s.authorizer.Rules() }
 
-// Admit returns nil if a client without a login may do what the given auth.Action describes. Otherwise it logs and
+// AuthorizeAnonymous returns nil if a client without a login may do what the given auth.Action describes. Otherwise it logs and
 // returns the refusal.
-func (s *Service) Admit(need auth.Action, from *auth.Connection, remote string) *auth.RefusalError {
-	return s.authorizer.Admit(need, from, remote)
+func (s *Service) AuthorizeAnonymous(need auth.Action, from *auth.Connection, remote string) *auth.RefusalError {
+	return s.authorizer.AuthorizeAnonymous(need, from, remote)
 }
 
-// AuthorizeAdmin returns an error unless a client with these credentials, as in an auth request, may use the admin commands
+// AuthorizeAdminOrRootOwner returns an error unless a client with these credentials, as in an auth request, may use the admin commands
 // that concern the whole server.
 //
 // Operators may use them. So may the owner of the root znode, as in ZooKeeper. But anyone can make up a login and take
 // over a root whose ACL is open, so the owner must also have the given permissions on all other znodes.
 //
-// If access rules are enforced, only operators are admitted. For rules in dry-run mode (trial = true), AuthorizeCommand
+// If access rules are enforced, only operators are admitted. For rules in dry-run mode (trial = true), CheckCommandRules
 // logs the clients that would be refused.
-func (s *Service) AuthorizeAdmin(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
-	return s.authorizer.AuthorizeAdmin(scheme, credentials, from, remote, everywhere)
+func (s *Service) AuthorizeAdminOrRootOwner(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
+	return s.authorizer.AuthorizeAdminOrRootOwner(scheme, credentials, from, remote, everywhere)
 }
 
-// AuthorizeCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
+// CheckCommandRules returns an error if the access rules keep a client with these credentials from an admin command that concerns all
 // znodes.
-func (s *Service) AuthorizeCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
-	return s.authorizer.AuthorizeCommand(name, scheme, credentials, from, remote)
+func (s *Service) CheckCommandRules(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
+	return s.authorizer.CheckCommandRules(name, scheme, credentials, from, remote)
 }
 
-// AuthorizeFourLetterWord is AuthorizeCommand for a four-letter word.
-func (s *Service) AuthorizeFourLetterWord(word string, c *Conn) error {
+// CheckFourLetterWordRules is CheckCommandRules for a four-letter word.
+func (s *Service) CheckFourLetterWordRules(word string, c *Conn) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.client.AuthorizeFourLetterWord(word)
+	return c.client.CheckFourLetterWordRules(word)
 }
 
 // HandshakeFailed reports a client whose TLS handshake failed.
@@ -78,9 +78,9 @@ func (c *Conn) AdminRefusal() string {
 	return c.client.AdminRefusal()
 }
 
-// MayCauseWrite reports whether a client without a session may use the tree, or is an operator. It logs no refusal,
+// MayUseTreeOrManage reports whether a client without a session may use the tree, or is an operator. It logs no refusal,
 // because a client for which it returns false is not refused, and still gets an answer from the caller.
-func (c *Conn) MayCauseWrite() bool {
+func (c *Conn) MayUseTreeOrManage() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.client.May(auth.UseTree) || c.client.May(auth.Manage)
@@ -99,9 +99,9 @@ func (c *Conn) LogInAsAdmin(scheme string, credentials []byte, probing bool) err
 	return err
 }
 
-// VisiblePathOf returns the path of a long message for a client that has sent a four-letter word. Names that this client may
+// RedactedPathOf returns the path of a long message for a client that has sent a four-letter word. Names that this client may
 // not see are left out. The caller holds no lock.
-func (c *Conn) VisiblePathOf(m *LongMessage) string {
+func (c *Conn) RedactedPathOf(m *LongMessage) string {
 	c.mu.Lock()
 	viewer := c.client.PathRedactor()
 	c.mu.Unlock()

@@ -74,24 +74,24 @@ func (c *Conn) endPause() {
 	c.mu.Unlock()
 }
 
-// wake continues the connection if this event ends its pause. mu is held.
-func (c *Conn) wake(event flowcontrol.Event) {
-	if c.flow.ShouldWake(event) {
+// wakeIfAwaitingLocked continues the connection if this event ends its pause. mu is held.
+func (c *Conn) wakeIfAwaitingLocked(event flowcontrol.Event) {
+	if c.flow.ClaimWakeup(event) {
 		c.socket.Wake()
 	}
 }
 
-// notify is wake for a caller that does not hold mu.
-func (c *Conn) notify(event flowcontrol.Event) {
+// wakeIfAwaiting is wake for a caller that does not hold mu.
+func (c *Conn) wakeIfAwaiting(event flowcontrol.Event) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.wake(event)
+	c.wakeIfAwaitingLocked(event)
 }
 
 // resumeIfBacklogShrank continues the connection if its backlog has shrunk enough. mu is held.
 func (c *Conn) resumeIfBacklogShrank() {
 	if c.flow.AwaitsProgress() && c.flow.BelowLowWater(c.backlog()) {
-		c.wake(flowcontrol.Progress)
+		c.wakeIfAwaitingLocked(flowcontrol.Progress)
 	}
 }
 
@@ -109,7 +109,7 @@ func (c *Conn) pauseIfNewSessionThrottled() bool {
 	defer c.mu.Unlock()
 	wanted := c.attempt.RequestedSession()
 	if wanted.ID != 0 {
-		c.pace.AllowNextRequests()
+		c.pace.ExemptReconnectRequests()
 		return false
 	}
 	if c.attempt.Submitted() || c.terms.established || c.stage >= flushing {
@@ -127,7 +127,7 @@ func (c *Conn) pauseIfNewSessionThrottled() bool {
 func (c *Conn) largeFramePauseReason() flowcontrol.Reason {
 	if !c.frame.HasClaim() {
 		b := c.s.frames.Unauthenticated
-		if c.terms.established && c.client.LoggedIn() {
+		if c.terms.established && c.client.HasRequiredLogins() {
 			b = c.s.frames.Admitted
 		}
 		if reason := c.flow.ReasonToPauseLongFrame(c.observeBacklog(), b.HalfFull() || b.Contended()); reason != flowcontrol.None {
@@ -158,7 +158,7 @@ func (c *Conn) overloadPauseReason(payload []byte, tokenValid bool) flowcontrol.
 	if len(payload) > input.ShortBytes && !readsState(payload) {
 		longBytes = len(payload)
 	}
-	ok, throttled := c.s.writes.Admits(c.socket, c.queue.WritesInFlight() > 0, longBytes)
+	ok, throttled := c.s.writes.AdmitOrWait(c.socket, c.queue.WritesInFlight() > 0, longBytes)
 	if throttled {
 		c.s.Counters.ThrottleWaits.Add(1)
 	}
@@ -207,7 +207,7 @@ func (c *Conn) backlog() flowcontrol.Backlog {
 func (c *Conn) requestPauseReason(request []byte) flowcontrol.Reason {
 	switch pipeline.OpOf(request).Class() {
 	case wire.ClassRead:
-		if c.pace.CanSkipForReads() {
+		if c.pace.IsInactive() {
 			return flowcontrol.None
 		}
 	case wire.ClassWrite:
@@ -218,7 +218,7 @@ func (c *Conn) requestPauseReason(request []byte) flowcontrol.Reason {
 		_, replays := c.feed.ParseReplayRequest(pipeline.OpOf(request), request[wire.RequestHeaderBytes:], c.terms.timeoutMs)
 		costly := replays || len(request) > c.s.thresholds.manyWatches
 		if costly && c.canAnswerImmediately() && !c.stepPermits.Has(c.s.renewals) {
-			c.stepPermits.Await(c.s.renewals, len(request))
+			c.stepPermits.Request(c.s.renewals, len(request))
 			return flowcontrol.WatchPermit
 		}
 	default:
@@ -238,5 +238,5 @@ func (c *Conn) canAnswerImmediately() bool {
 
 // maySubmitNextWrite reports whether the next write in the queue may be submitted now. mu is held.
 func (c *Conn) maySubmitNextWrite() bool {
-	return !c.flow.MustOnlyEnqueue() && !c.window.Full() && !c.reconfig.isWaiting() && c.queue.MaySubmit(c.s.syncs.reached.Load())
+	return !c.flow.MustOnlyEnqueue() && !c.window.Full() && !c.reconfig.isWaiting() && c.queue.MaySubmitNextWrite(c.s.syncs.reached.Load())
 }

@@ -10,9 +10,9 @@ import (
 // long the replies to those reads will be, and holds the write back if they are too long. A read that no write follows
 // needs no lookup.
 
-// sizeRepliesAndEncodeWrites looks up the reply lengths that must be known before the next writes can be submitted, and encodes
+// releaseWritesBehindReads looks up the reply lengths that must be known before the next writes can be submitted, and encodes
 // each write that may then be submitted. The state is locked, and mu is held.
-func (c *Conn) sizeRepliesAndEncodeWrites() {
+func (c *Conn) releaseWritesBehindReads() {
 	for c.queue.NeedsReplyLength() {
 		length := c.estimateReplyLength(c.queue.FirstWithUnknownReplyLength())
 		c.cost += 1 + length>>10
@@ -31,7 +31,7 @@ func (c *Conn) submitWritesQueuedAfterReads() bool {
 	if c.stage >= flushing {
 		return false
 	}
-	c.sizeRepliesAndEncodeWrites()
+	c.releaseWritesBehindReads()
 	c.updateQueueMemory()
 	return c.submitWrites()
 }

@@ -36,7 +36,7 @@ func (c *Conn) closeLettingSidecarResume() {
 	if c.out.Len() == 0 && !c.sending {
 		c.closeSendingSide()
 	}
-	c.wake(flowcontrol.Closed)
+	c.wakeIfAwaitingLocked(flowcontrol.Closed)
 }
 
 // closeSendingSide ends the output. Input is still read for a while, because unread input would cause a TCP reset,
@@ -50,7 +50,7 @@ func (c *Conn) closeSendingSide() {
 	c.delivery.BeforeClose(now)
 	c.socket.CloseWrite()
 	c.deadline.Store(int64(now + delivery.LingerTimeout))
-	c.wake(flowcontrol.Closed)
+	c.wakeIfAwaitingLocked(flowcontrol.Closed)
 }
 
 // abort closes the connection at once.
@@ -79,18 +79,18 @@ func (c *Conn) abortLocked() {
 	c.s.large.Release(&c.large)
 	c.s.writes.Release(writes, bytes)
 	c.socket.Close()
-	c.wake(flowcontrol.Closed)
+	c.wakeIfAwaitingLocked(flowcontrol.Closed)
 }
 
-// endInput drops all further input. Pending output is still sent.
-func (c *Conn) endInput() worker.State {
+// stopHandlingInput drops all further input. Pending output is still sent.
+func (c *Conn) stopHandlingInput() worker.State {
 	c.phase = ending
 	return worker.Again
 }
 
-// linger reads and drops input after the last reply, because closing a socket with unread input resets the
+// discardInputUntilClosed reads and drops input after the last reply, because closing a socket with unread input resets the
 // connection, and the client could lose the reply.
-func (c *Conn) linger() worker.State {
+func (c *Conn) discardInputUntilClosed() worker.State {
 	c.delivery.NoteInputDropped(c.in.LastArrival())
 	c.in.Drop()
 	if c.in.Err() != nil {

@@ -66,7 +66,7 @@ type Conn struct {
 	in      input.Buffer
 	attempt handshake.Attempt
 	tls     usage.TLSShare
-	copying *copying // nil unless the client has tried to copy the data
+	copying *backupCopyState // nil unless the client has tried to copy the data
 	// stepPermits holds the permits for costly work that a step waits for or uses; see package budget.
 	stepPermits budget.Permits
 	repeats     bool          // the first request in the buffer has passed all checks, and waits in stepPermits, or for the files
@@ -160,13 +160,13 @@ func (s *stepState) resetCost() {
 	s.clockValidUntilCost = 0
 }
 
-// clockCost is the amount of work, in the units of the field 'cost', after which replyTime reads the clock again. That
+// clockCost is the amount of work, in the units of the field 'cost', after which coarseNow reads the clock again. That
 // much work takes some tens of microseconds.
 const clockCost = 100
 
-// replyTime returns the time to record for the reply to a read. Short reads that are sent together share one reading of
+// coarseNow returns the time to record for the reply to a read. Short reads that are sent together share one reading of
 // the clock, because a reading for each of them would take 2 % of their time.
-func (s *stepState) replyTime(host worker.Host) time.Duration {
+func (s *stepState) coarseNow(host worker.Host) time.Duration {
 	if s.cost >= s.clockValidUntilCost {
 		s.clockAt = host.Now()
 		s.clockValidUntilCost = s.cost + clockCost
@@ -174,12 +174,12 @@ func (s *stepState) replyTime(host worker.Host) time.Duration {
 	return s.clockAt
 }
 
-// Buffer returns the buffer for the next bytes from the client. The caller then calls Received.
-func (c *Conn) Buffer() []byte {
+// ReceiveBuffer returns the buffer for the next bytes from the client. The caller then calls Received.
+func (c *Conn) ReceiveBuffer() []byte {
 	s := c.s
 	requestsMayWait := s.frames.Admitted.Contended() || s.writes.OverLimit()
 	mayWait := requestsMayWait || s.unread.Budget().Contended() && s.hasManyConns()
-	return c.in.FreeSpace(mayWait)
+	return c.in.PrepareReadSpace(mayWait)
 }
 
 // ReleaseBuffer frees the buffer, unless it holds the beginning of a request, and reports whether it did. A caller that
@@ -192,7 +192,7 @@ func (c *Conn) ReleaseBuffer() bool {
 	return true
 }
 
-// Received adds the n bytes that were read into Buffer; n may be 0. After an error, the connection handles
+// Received adds the n bytes that were read into ReceiveBuffer; n may be 0. After an error, the connection handles
 // the bytes it has and then ends.
 func (c *Conn) Received(n int, err error) {
 	c.in.Received(n, err)
@@ -200,7 +200,7 @@ func (c *Conn) Received(n int, err error) {
 		c.in.NoteArrival(c.s.host.Now())
 	}
 	if c.tls.Bytes() > 0 {
-		c.tls.NoteRecord(&c.s.tlsBuffers, c.maxTLSRecordLength(n))
+		c.tls.GrowForLongRecord(&c.s.tlsBuffers, c.maxTLSRecordLength(n))
 	}
 }
 
@@ -243,7 +243,7 @@ func (c *Conn) step() worker.State {
 	case connecting:
 		return c.handleConnectRequest()
 	case attaching:
-		return c.attachSession()
+		return c.createOrAttachSession()
 	case inSession:
 		return c.serveBufferedRequests()
 	case forwarded:
@@ -252,7 +252,7 @@ func (c *Conn) step() worker.State {
 		return c.dropWatches()
 	case ending:
 	}
-	return c.linger()
+	return c.discardInputUntilClosed()
 }
 
 // awaitInput asks for more input, or ends the connection if there will be none.
@@ -301,7 +301,7 @@ func (c *Conn) answerFourLetterWord() worker.State {
 	c.out.Write([]byte(reply))
 	c.stage = max(c.stage, flushing)
 	c.mu.Unlock()
-	return c.endInput()
+	return c.stopHandlingInput()
 }
 
 // awaitRestOfLongFrame asks for more of a long frame, as soon as there is memory for all of it.
@@ -309,7 +309,7 @@ func (c *Conn) awaitRestOfLongFrame() worker.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stage >= flushing {
-		return c.endInput()
+		return c.stopHandlingInput()
 	}
 	if reason := c.largeFramePauseReason(); reason != flowcontrol.None {
 		return c.pause(reason)

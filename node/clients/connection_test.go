@@ -428,7 +428,7 @@ func TestWritesInFlightAreLimited(t *testing.T) {
 func TestRequestsThatWaitedTooLongAreRefused(t *testing.T) {
 	srv := newServer(t, func(o *Options) { o.Throttle = Throttle{Requests: 10, RefuseWait: time.Millisecond} })
 	client := srv.connected()
-	srv.service.writes.Acquire(11, 0)
+	srv.service.writes.AddInFlight(11, 0)
 	client.write(1, wire.OpCreate, create("/refused", 0))
 	client.write(2, wire.OpPing, nil)
 	for client.step() {
@@ -560,7 +560,7 @@ func TestServerStopsWhileClientConnects(t *testing.T) {
 	srv.service.SetMode(state.Closed, false)
 	c := srv.dial().conn
 	request := wire.EndFrame((&wire.ConnectRequest{TimeoutMs: 10_000}).Append(wire.BeginFrame(nil)), 0)
-	c.Received(copy(c.Buffer(), request), nil)
+	c.Received(copy(c.ReceiveBuffer(), request), nil)
 	srv.service.Close()
 	next := c.Step().State
 	for next == worker.Again {

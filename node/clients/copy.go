@@ -31,8 +31,8 @@ const copiesMax = 2
 // tailWaitMax is how long a request for wire.CopyTail waits for a record. The connection's later requests wait too.
 const tailWaitMax = time.Second / 2
 
-// copying is the state of a connection that copies the data.
-type copying struct {
+// backupCopyState is the state of a connection that copies the data.
+type backupCopyState struct {
 	invitation string // of the token that it has proved
 	logged     bool
 
@@ -42,14 +42,14 @@ type copying struct {
 	after zxid.Zxid // it waits for the record after this one
 }
 
-// tails are the connections that wait for the next record.
-type tails struct {
+// logTailWaiters are the connections that wait for the next record.
+type logTailWaiters struct {
 	count   atomic.Int32 // saves the event loop the lock
 	mu      sync.Mutex
 	waiting []*Conn
 }
 
-func (t *tails) add(c *Conn) {
+func (t *logTailWaiters) add(c *Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !slices.Contains(t.waiting, c) {
@@ -59,7 +59,7 @@ func (t *tails) add(c *Conn) {
 }
 
 // wake is called after the event loop has applied records.
-func (t *tails) wake() {
+func (t *logTailWaiters) wake() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range t.waiting {
@@ -69,8 +69,8 @@ func (t *tails) wake() {
 	t.count.Store(0)
 }
 
-// needsFiles reports whether a request needs a call of prepareReplyFromFiles before it can be handled.
-func needsFiles(payload []byte) bool {
+// isBackupRequest reports whether a request needs a call of prepareBackupReply before it can be handled.
+func isBackupRequest(payload []byte) bool {
 	op := pipeline.OpOf(payload)
 	return op == wire.OpCopy || op == wire.OpAuth && backupProof(payload[wire.RequestHeaderBytes:]) != nil
 }
@@ -85,11 +85,11 @@ func backupProof(body []byte) []byte {
 	return p.Auth
 }
 
-// prepareReplyFromFiles prepares the reply to a request, or returns false if that should wait for the next record. It may wait for the
+// prepareBackupReply prepares the reply to a request, or returns false if that should wait for the next record. It may wait for the
 // disk, so the caller holds no lock.
-func (c *Conn) prepareReplyFromFiles(payload []byte) (isReady bool) {
+func (c *Conn) prepareBackupReply(payload []byte) (isReady bool) {
 	if c.copying == nil {
-		c.copying = new(copying)
+		c.copying = new(backupCopyState)
 	}
 	p, files, body := c.copying, c.s.opt.Files, payload[wire.RequestHeaderBytes:]
 	isLogin := pipeline.OpOf(payload) == wire.OpAuth
@@ -98,7 +98,7 @@ func (c *Conn) prepareReplyFromFiles(payload []byte) (isReady bool) {
 	}
 	hasToken := p.invitation != "" && files.AdmitsBackup(p.invitation) // a lease may end at any time
 	c.mu.Lock()
-	c.client.SetBackupToken(hasToken)
+	c.client.SetHasBackupToken(hasToken)
 	isClosing := c.stage >= flushing
 	c.mu.Unlock()
 	if isLogin {
@@ -115,8 +115,8 @@ func (c *Conn) prepareReplyFromFiles(payload []byte) (isReady bool) {
 	return q.Part != wire.CopyTail || res.Zxid > q.Zxid || isClosing || c.s.host.Now() >= c.in.LastArrival()+tailWaitMax
 }
 
-// awaitRecord pauses the connection until the server has applied another record, or for at most tailWaitMax.
-func (c *Conn) awaitRecord() worker.State {
+// pauseUntilNextApplied pauses the connection until the server has applied another record, or for at most tailWaitMax.
+func (c *Conn) pauseUntilNextApplied() worker.State {
 	c.s.state.RLock()
 	defer c.s.state.RUnlock()
 	c.mu.Lock()
@@ -128,8 +128,8 @@ func (c *Conn) awaitRecord() worker.State {
 	return c.pause(flowcontrol.NextRecord)
 }
 
-// takePiece gives a request the reply that prepareReplyFromFiles has prepared.
-func (c *Conn) takePiece(r *pipeline.Request) {
+// takePreparedCopyReply gives a request the reply that prepareBackupReply has prepared.
+func (c *Conn) takePreparedCopyReply(r *pipeline.Request) {
 	r.Body, r.Code, c.copying.body = c.copying.body, c.copying.code, nil
 	r.At = c.s.host.Now() // a wait for the next record would distort the server's latencies
 }

@@ -166,7 +166,7 @@ func TestStalledWatcherIsNotClosedForTheRepliesOfOthers(t *testing.T) {
 		for _, s := range slow {
 			s.undelivered++
 		}
-		srv.service.freeReplyMemory(srv.now)
+		srv.service.closeStalledReaders(srv.now)
 	}
 	require.True(t, srv.service.unread.Budget().Exhausted())
 	require.False(t, watcher.closed)

@@ -187,11 +187,11 @@ func (p *peer) step() bool {
 			return false
 		}
 		if p.disconnected || p.closed {
-			p.conn.Buffer()
+			p.conn.ReceiveBuffer()
 			p.conn.Received(0, errors.New("the connection is closed"))
 			break
 		}
-		n := copy(p.conn.Buffer(), p.in)
+		n := copy(p.conn.ReceiveBuffer(), p.in)
 		p.in = p.in[n:]
 		p.conn.Received(n, nil)
 	}

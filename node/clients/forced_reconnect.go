@@ -24,7 +24,7 @@ func (c *Conn) disconnectWhenUsageBelow(part usage.Part, bytes int64) {
 // the disks has risen. mu is held.
 func (c *Conn) disconnectWhenTreeHasSpace(treeBytes int64) {
 	c.disconnectWhenUsageBelow(usage.Tree, usage.TreeLowWaterBytes(treeBytes, c.s.opt.TreeBytesMax))
-	if disks := c.s.state.DiskLimit(); disks.IsCauseOfRefusal(treeBytes, c.s.opt.TreeBytesMax) {
+	if disks := c.s.state.DiskLimit(); disks.IsLikelyCauseOfRefusal(treeBytes, c.s.opt.TreeBytesMax) {
 		c.disconnectWhenUsageBelow(usage.Disks, usage.TreeLowWaterBytes(disks.UsedFraction(treeBytes), diskspace.Full))
 	}
 }
@@ -66,7 +66,7 @@ func (s *Service) applyReloadedPolicy() {
 	}
 	before := s.policy
 	s.policy = current
-	s.log.ForgetNotices()
+	s.log.ResetNoticeRateLimits()
 	for _, c := range s.conns.All() {
 		c.mu.Lock()
 		switch {

@@ -109,10 +109,10 @@ func TestLongWriteCountsOnceItIsAdmitted(t *testing.T) {
 	first := srv.connected()
 	second := srv.connected()
 	write := append(wire.AppendInt(wire.AppendInt(nil, 1), int32(wire.OpSetData)), setTo(100_000)...)
-	if admitted, _ := first.conn.prepareForRequest(write); !admitted {
+	if admitted, _ := first.conn.admitRequestOrPause(write); !admitted {
 		t.Fatal("the first write must wait")
 	}
-	if admitted, _ := second.conn.prepareForRequest(write); admitted {
+	if admitted, _ := second.conn.admitRequestOrPause(write); admitted {
 		t.Error("the second write has passed the limit")
 	}
 	first.conn.submitWrites() // nothing, as after an invalid request

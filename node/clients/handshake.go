@@ -49,7 +49,7 @@ func (c *Conn) handleConnectRequest() worker.State {
 // rejectConnection closes the connection without a reply, which makes a client try its next server.
 func (c *Conn) rejectConnection() worker.State {
 	c.closeGracefully()
-	return c.endInput()
+	return c.stopHandlingInput()
 }
 
 // awaitLeader lets a client wait for the next leader.
@@ -60,24 +60,24 @@ func (c *Conn) awaitLeader() worker.State {
 	defer c.mu.Unlock()
 	switch {
 	case c.stage >= flushing:
-		return c.endInput()
+		return c.stopHandlingInput()
 	case c.s.state.Mode() != state.Closed:
 		return worker.Again
 	}
 	return c.pause(flowcontrol.AwaitingLeader)
 }
 
-// retryConnect wakes a client that waits in awaitLeader, so that its request is handled again.
-func (c *Conn) retryConnect() {
+// wakeIfAwaitingLeader wakes a client that waits in awaitLeader, so that its request is handled again.
+func (c *Conn) wakeIfAwaitingLeader() {
 	waited := c.awaitsLeader.Swap(false)
 	if waited {
-		c.notify(flowcontrol.LeaderFound)
+		c.wakeIfAwaiting(flowcontrol.LeaderFound)
 	}
 }
 
-// attachSession creates the session, or takes it over from an earlier connection. It is called again until that has
+// createOrAttachSession creates the session, or takes it over from an earlier connection. It is called again until that has
 // succeeded or failed.
-func (c *Conn) attachSession() worker.State {
+func (c *Conn) createOrAttachSession() worker.State {
 	if c.pauseIfNewSessionThrottled() {
 		return worker.Parked
 	}
@@ -86,10 +86,10 @@ func (c *Conn) attachSession() worker.State {
 		// A server whose process was frozen finds such stale connect requests when it continues.
 		if c.attempt.RequestedSession().ID != 0 && c.delivery.HungUp() {
 			c.abort()
-			return c.endInput()
+			return c.stopHandlingInput()
 		}
-		if refused := c.refuseSidecarResume(); refused {
-			return c.endInput()
+		if refused := c.refuseIfSidecarCannotResume(); refused {
+			return c.stopHandlingInput()
 		}
 		c.attempt.KeepExistingTimeout(c.s.state)
 		c.requestSession()
@@ -97,9 +97,9 @@ func (c *Conn) attachSession() worker.State {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.stage >= flushing {
-		return c.endInput()
+		return c.stopHandlingInput()
 	}
-	if again := c.attempt.ShouldRetry(); again {
+	if again := c.attempt.ResetIfOvertaken(); again {
 		return worker.Again
 	}
 	if !c.terms.established {
@@ -147,7 +147,7 @@ func (c *Conn) requestSession() {
 // connection's attach first. mu is held.
 func (c *Conn) onStaleAttach() {
 	if repeat := c.attempt.OnStaleAttach(c.s.host.Now()); repeat {
-		c.wake(flowcontrol.SessionDecided)
+		c.wakeIfAwaitingLocked(flowcontrol.SessionDecided)
 	} else {
 		c.closeWhenSent()
 	}
@@ -194,6 +194,6 @@ func (c *Conn) answerConnect(s *tree.Session) {
 	c.terms.established = true
 	// Report the session to the leader soon, because its lease has been running since the request.
 	c.active.Store(true)
-	c.s.logClient(c, "client connected")
-	c.wake(flowcontrol.SessionDecided)
+	c.s.debugLogClient(c, "client connected")
+	c.wakeIfAwaitingLocked(flowcontrol.SessionDecided)
 }

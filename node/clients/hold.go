@@ -16,7 +16,7 @@ func (s *Service) HoldUntilLeader() {
 		return // only the clients of a server in ReadWrite mode can continue with a new leader
 	}
 	// Call this before the state changes, so that a client that connects in between also waits for a leader.
-	s.admitter.ExpectLeader()
+	s.admitter.StartLeaderGracePeriod()
 	s.serving.TransitionTo(serving.Holding)
 	s.discardUnconfirmedSessionReports()
 }
@@ -28,7 +28,7 @@ func (s *Service) resumeHeldClients() {
 	s.serving.TransitionTo(serving.ReadWrite)
 	for _, c := range s.conns.All() {
 		c.awaitsLeader.Store(false)
-		c.notify(flowcontrol.LeaderFound)
+		c.wakeIfAwaiting(flowcontrol.LeaderFound)
 	}
 }
 
@@ -70,7 +70,7 @@ func (c *Conn) disconnectIfHeldTooLong(now, isolated time.Duration, alone bool) 
 func (s *Service) IsAwaited(txn *tree.Transaction) bool {
 	awaited := false
 	if c := s.conns.Find(tree.RequestConnection(txn.Request)); c != nil {
-		awaited = c.stillAwaits(txn)
+		awaited = c.checkAwaitsTransaction(txn)
 	}
 	if !awaited {
 		s.locals.OnWriteFinished(txn)
@@ -78,9 +78,9 @@ func (s *Service) IsAwaited(txn *tree.Transaction) bool {
 	return awaited
 }
 
-// stillAwaits reports whether the connection still waits for a transaction. It closes the connection first if the
+// checkAwaitsTransaction reports whether the connection still waits for a transaction. It closes the connection first if the
 // client may have given up on it.
-func (c *Conn) stillAwaits(txn *tree.Transaction) bool {
+func (c *Conn) checkAwaitsTransaction(txn *tree.Transaction) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if txn.Op == tree.OpAttachSession && (c.attempt.ClientMayHaveTimedOut(c.s.host.Now()) || c.delivery.HungUp()) {

@@ -73,12 +73,12 @@ func (c *Conn) Session() (id uint64, remote string) {
 	return id, c.client.Remote()
 }
 
-// PathVisibility returns a function that reports whether the client may list every ancestor of a path. The function is not safe
+// VisiblePathFilter returns a function that reports whether the client may list every ancestor of a path. The function is not safe
 // for concurrent use, and its caller holds no lock.
-func (c *Conn) PathVisibility() func(path string) bool {
+func (c *Conn) VisiblePathFilter() func(path string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.client.PathVisibility()
+	return c.client.VisiblePathFilter()
 }
 
 // BytesAddedToTree returns the bytes that the connection's writes have added to the tree.

@@ -25,7 +25,7 @@ func TestPacketsNeverFall(t *testing.T) {
 	one.disconnected = true
 	srv.settle()
 	check("one has gone", 22, 22)
-	srv.service.ResetConnections()
+	srv.service.ResetConnectionStats()
 	check("the connections count again", 22, 22)
 	srv.service.ResetTraffic()
 	check("the server counts again", 0, 0)

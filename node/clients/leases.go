@@ -21,7 +21,7 @@ func (s *Service) ReadIndexConfirmed(round uint64) { s.reports.Confirm(round, s.
 func (s *Service) renewLease(c *Conn) {
 	inTime := s.reports.RenewLease(&c.lease, c.session.Load() != 0)
 	if !inTime {
-		s.disconnectIfLeaseExpiring(c)
+		s.disconnectForExpiredLease(c)
 	}
 }
 
@@ -59,12 +59,12 @@ func (s *Service) DisconnectExpiringLeases(interval time.Duration) {
 	for _, c := range s.conns.All() {
 		s.renewLease(c)
 		if c.hasGlobalSession() && c.lease.NearlyExpired(now) {
-			s.disconnectIfLeaseExpiring(c)
+			s.disconnectForExpiredLease(c)
 		}
 	}
 }
 
-func (s *Service) disconnectIfLeaseExpiring(c *Conn) {
+func (s *Service) disconnectForExpiredLease(c *Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.abortOnExpiredLease()
@@ -94,18 +94,18 @@ func (s *Service) renewLoopLivenessToken(now, period time.Duration) {
 	for _, c := range conns {
 		s.renewLease(c)
 		if c.hasGlobalSession() && !c.lease.OutlastsLoopStall(now, period) {
-			s.disconnectIfLeaseExpiring(c)
+			s.disconnectForExpiredLease(c)
 		}
 	}
 	s.loopToken.Renew(now, period)
 	for _, c := range conns {
-		c.notify(flowcontrol.LeasesChecked)
+		c.wakeIfAwaiting(flowcontrol.LeasesChecked)
 	}
 }
 
-// isLoopAlive reports whether the loop token is valid. If it is not, the event loop has stalled and cannot end
+// checkEventLoopLiveness reports whether the loop token is valid. If it is not, the event loop has stalled and cannot end
 // leases, so the connection closes itself when its lease is about to end. mu is held.
-func (c *Conn) isLoopAlive() bool {
+func (c *Conn) checkEventLoopLiveness() bool {
 	valid, leaseEnds := c.tokenWait.Check(&c.s.loopToken, &c.lease, c.s.host.Now())
 	if leaseEnds {
 		c.abortOnExpiredLease()
@@ -114,7 +114,7 @@ func (c *Conn) isLoopAlive() bool {
 }
 
 // closeIfLeaseEndsDuringStall closes the connection if its lease is about to end while the loop token is expired. A sender calls
-// it before it answers queued requests. If the client reads slowly, answering them can take long, and isLoopAlive
+// it before it answers queued requests. If the client reads slowly, answering them can take long, and checkEventLoopLiveness
 // does not run in that time. mu is held.
 func (c *Conn) closeIfLeaseEndsDuringStall() {
 	now := c.s.host.Now()

@@ -37,7 +37,7 @@ func TestLongMessagesNameTheirZnodes(t *testing.T) {
 	}
 	var got []string
 	for _, m := range server.service.LongMessages(time.Minute) {
-		got = append(got, m.Kind+" "+server.dial().conn.VisiblePathOf(&m))
+		got = append(got, m.Kind+" "+server.dial().conn.RedactedPathOf(&m))
 	}
 	if want := []string{"reply /list", "request /closed/…", "request /list/above"}; !slices.Equal(got, want) {
 		t.Errorf("a client without a login learns %q, want %q", got, want)

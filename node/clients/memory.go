@@ -60,7 +60,7 @@ func (s *Service) TopConsumersOf(u usage.Usage) TopConsumers {
 	case usage.Watches:
 		return s.largestWatcher()
 	default:
-		return s.largestAddress()
+		return s.topAddressByMemory()
 	}
 }
 
@@ -82,20 +82,20 @@ func (s *Service) largestSubtree(treeBytes int64) (h TopConsumers) {
 }
 
 func (s *Service) largestWatcher() TopConsumers {
-	list := s.watchers()
+	list := s.connsByWatchMemory()
 	if len(list) == 0 {
 		return TopConsumers{}
 	}
 	return consumerOf(list[0].Conn, list[0].bytes)
 }
 
-// largestAddress names the address whose connections and recent sessions use the most memory.
-func (s *Service) largestAddress() (h TopConsumers) {
+// topAddressByMemory names the address whose connections and recent sessions use the most memory.
+func (s *Service) topAddressByMemory() (h TopConsumers) {
 	bytes := map[string]int64{}
 	for _, c := range s.conns.All() {
 		bytes[c.client.Address()] += c.Bytes()
 	}
-	for address, sessions := range s.admitter.SessionRequests() {
+	for address, sessions := range s.admitter.NewSessionCountsByAddress() {
 		bytes[address] += int64(sessions) * tree.SessionBytes
 	}
 	for _, address := range slices.Sorted(maps.Keys(bytes)) {
@@ -115,8 +115,8 @@ type watcher struct {
 	bytes int64
 }
 
-// watchers returns the connections that have watches, sorted by the memory of their watches, largest first.
-func (s *Service) watchers() (list []watcher) {
+// connsByWatchMemory returns the connections that have watches, sorted by the memory of their watches, largest first.
+func (s *Service) connsByWatchMemory() (list []watcher) {
 	for conns := range slices.Chunk(s.conns.All(), 1000) {
 		s.state.RLock()
 		s.state.Watches.Lock()

@@ -24,14 +24,14 @@ func (s *Service) SetMode(mode state.Mode, gracefully bool) {
 		s.Counters.HoldClosed.Add(sessions)
 	default:
 		if next == serving.Closed && !gracefully {
-			s.admitter.ExpectLeader()
+			s.admitter.StartLeaderGracePeriod()
 		}
 		s.disconnectAll(gracefully)
 	}
 	s.replyCache.Clear() // the state may have been replaced
 	s.serving.TransitionTo(next)
 	for _, c := range s.conns.All() {
-		c.retryConnect()
+		c.wakeIfAwaitingLeader()
 		if next == serving.ReadWrite && c.awaitsOtherCluster() {
 			c.socket.StopForwarding() // a server of the other cluster may have accepted the connection, but never answer
 		}

@@ -14,7 +14,7 @@ func TestOnlyValidNamesAreNamespaces(t *testing.T) {
 	for _, path := range []string{"/caf\xe9", "/a\nb", "/café"} {
 		client.call(wire.OpMultiRead, wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpGetData), get(path)...)))
 	}
-	srv.service.UpdateCounters()
+	srv.service.FlushConnCounters()
 	if list := srv.service.Counters.Namespaces.List(); len(list) != 1 || list[0].Name != "café" {
 		t.Errorf("got %+v", list)
 	}

@@ -120,7 +120,7 @@ func TestPipelinesThatAreNotReadGiveWay(t *testing.T) {
 	srv.settle()
 	wantPause(t, reader, flowcontrol.ReplyPermit)
 	for range 10 { // the frozen clients that are ahead in the line take the memory first
-		srv.service.freeReplyMemory(srv.now)
+		srv.service.closeStalledReaders(srv.now)
 		srv.now += stalledAfter
 		srv.settle()
 	}

@@ -25,8 +25,8 @@ import (
 // The exception is a read between two writes in flight. It never waits for a permit, because the second write could
 // change its result in the meantime (between_writes.go).
 
-// read answers a read, unless it must wait for a permit or closes the connection. The state is locked, and mu is held.
-func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, permits *budget.Permits) (answered bool) {
+// answerRead answers a read, unless it must wait for a permit or closes the connection. The state is locked, and mu is held.
+func (c *Conn) answerRead(r *pipeline.Request, header wire.ReplyHeader, permits *budget.Permits) (answered bool) {
 	short := c.s.thresholds.longReply
 	allowed := c.replyBytesAllowed(permits)
 	if allowed == 0 {
@@ -36,10 +36,10 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, permits *budge
 	q := pendingRead{op: r.Op, body: r.Body, reply: c.out.BeginReply(header)}
 	if q.op == wire.OpLinearizable && !q.unwrapLinearizable() {
 		q.reply.Fail(wire.ErrMarshalling)
-		c.finishReply(r, q.reply.End())
+		c.recordReadReply(r, q.reply.End())
 		return true
 	}
-	c.client.Guard()
+	c.client.RefreshAccessGuard()
 	bytesMax, known := short, c.longReplyBytes
 	c.longReplyBytes = 0
 	if allowed > short {
@@ -63,7 +63,7 @@ func (c *Conn) read(r *pipeline.Request, header wire.ReplyHeader, permits *budge
 	if permits.Has(c.s.unread.Budget()) {
 		c.out.ChargeTo(permits.Spend(size), size)
 	}
-	c.finishReply(r, size)
+	c.recordReadReply(r, size)
 	return true
 }
 
@@ -125,10 +125,10 @@ type replyMemoryClaim struct {
 // prompt readers overtake slow ones.
 func (c *Conn) awaitReplyPermit(permits *budget.Permits, bytes int) {
 	if bytes == 0 {
-		permits.Await(c.s.unread.Budget(), 0)
+		permits.Request(c.s.unread.Budget(), 0)
 		return
 	}
-	c.replyClaim = replyMemoryClaim{permits.Await(c.s.unread.Budget(), bytes+c.unreadBytes()), bytes}
+	c.replyClaim = replyMemoryClaim{permits.Request(c.s.unread.Budget(), bytes+c.unreadBytes()), bytes}
 }
 
 // shrinkReplyClaim lowers the claim of a waiting read once the client has read earlier replies, so that it overtakes
@@ -145,7 +145,7 @@ func (c *Conn) unreadBytes() int { return c.out.ReplyBytes() + c.delivery.Undeli
 // length that the body needs.
 func (c *Conn) tryRead(q *pendingRead, bytesMax int) int {
 	b, needs := c.s.state.Current().Tree.TryRead(q.op, q.body, c.client.TreeReader(), q.reply.Buffer(), bytesMax, &q.result)
-	q.reply.Set(b)
+	q.reply.SetBuffer(b)
 	c.cost += q.result.Cost
 	return needs
 }
@@ -168,18 +168,18 @@ func (c *Conn) readLongReply(q *pendingRead, needs, allowed int) (claim int, rea
 		return min(needs, c.client.TreeReader().BytesMax()), false
 	}
 	if key != nil && q.result.Err == wire.OK {
-		c.s.replyCache.Store(key, q.reply.Body())
+		c.s.replyCache.StoreOnSecondRead(key, q.reply.Body())
 	}
 	return 0, true
 }
 
 // cacheKey returns the key of a reply in the cache, or nil if clients may get different replies. The first attempt at
 // the read has already checked the client's permission.
-func (c *Conn) cacheKey(q *pendingRead) *replycache.Read {
+func (c *Conn) cacheKey(q *pendingRead) *replycache.ReadKey {
 	if !replycache.Shareable(q.op) || string(q.result.Path) == dialect.ConfigPath {
 		return nil
 	}
-	key := &replycache.Read{Op: q.op, Path: string(q.result.Path)}
+	key := &replycache.ReadKey{Op: q.op, Path: string(q.result.Path)}
 	if _, exists := c.s.state.Current().Tree.Read(wire.OpExists, q.body, c.client.TreeReader(), key.Stat[:0]); exists.Err != wire.OK {
 		return nil
 	}
@@ -194,14 +194,14 @@ func (c *Conn) finishRead(r *pipeline.Request, q *pendingRead) (size int, answer
 		bodyBytes = len(q.shared.Body)
 	}
 	if res.Err != wire.OK {
-		if res.TooMuch && c.dialect.RefuseLongRead(q.op, q.body, res.Path) {
+		if res.TooMuch && c.dialect.ReportOversizedRead(q.op, q.body, res.Path) {
 			q.reply.Discard()
 			c.closeWhenSent()
 			return 0, false
 		}
 		// Do not return yet, because an 'exists' request sets its watch even if the znode is missing.
 		c.dialect.FailReply(q.reply, res.Err)
-	} else if c.dialect.HasReplyLimit() && c.dialect.LimitReadReply(r, q.reply) {
+	} else if c.dialect.HasReplyLimit() && c.dialect.FailReadReplyIfTooLong(r, q.reply) {
 		return q.reply.End(), true
 	} else if len(res.Path) > 0 {
 		if string(res.Path) == dialect.ConfigPath {
@@ -214,7 +214,7 @@ func (c *Conn) finishRead(r *pipeline.Request, q *pendingRead) (size int, answer
 	if res.Watch != tree.WatchNone {
 		if added := c.watcher.Add(res); !added {
 			c.disconnectWhenUsageBelow(usage.Watches, c.s.watchLimit.LowWaterBytes())
-			c.dialect.FailReply(q.reply, c.dialect.MemoryLimitCode())
+			c.dialect.FailReply(q.reply, c.dialect.MemoryLimitErrorCode())
 			return q.reply.End(), true
 		}
 	}

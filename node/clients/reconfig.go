@@ -23,8 +23,8 @@ type pendingReconfig struct {
 
 func (p *pendingReconfig) isWaiting() bool { return p != nil && p.waits }
 
-// postponeReconfig reports whether the result of a write is withheld, because it is a reconfig that will be repeated. mu is held.
-func (c *Conn) postponeReconfig(txn *tree.Transaction, res *tree.Result) bool {
+// deferReconfigIfPremature reports whether the result of a write is withheld, because it is a reconfig that will be repeated. mu is held.
+func (c *Conn) deferReconfigIfPremature(txn *tree.Transaction, res *tree.Result) bool {
 	if c.reconfig == nil || c.stage >= flushing || c.queue.WritesInFlight() != 1 || !c.queue.IsHeadWrite(tree.RequestSequence(txn.Request)) {
 		return false // if a later write is in flight, the reconfig must not follow it
 	}
@@ -38,8 +38,8 @@ func (c *Conn) postponeReconfig(txn *tree.Transaction, res *tree.Result) bool {
 	return true
 }
 
-// repeatReconfig submits a postponed reconfig again.
-func (c *Conn) repeatReconfig() {
+// resubmitReconfigIfDue submits a postponed reconfig again.
+func (c *Conn) resubmitReconfigIfDue() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.reconfig == nil || !c.reconfig.due || c.stage >= flushing {
@@ -50,10 +50,10 @@ func (c *Conn) repeatReconfig() {
 	c.s.loop.Wake(false)
 }
 
-// answerPingEarly lets a ping overtake a waiting reconfig, because the client would hang up otherwise. mu is held.
-func (c *Conn) answerPingEarly(r *pipeline.Request) {
+// answerPingOutOfOrder lets a ping overtake a waiting reconfig, because the client would hang up otherwise. mu is held.
+func (c *Conn) answerPingOutOfOrder(r *pipeline.Request) {
 	z := c.s.state.Applied()
 	reply := c.out.BeginReply(wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z)})
 	c.countReply(r, z, reply.End(), c.s.host.Now())
-	c.checkOutput()
+	c.enforceOutputLimit()
 }

@@ -131,7 +131,7 @@ func TestNamespaces(t *testing.T) {
 			Written: latency.NumberSum{Count: 2, Total: 2 + 10 + 4 + 20, Least: 12, Most: 24}},
 		{Name: "c", Read: latency.NumberSum{Count: 1, Total: 2 + stat, Least: 2 + stat, Most: 2 + stat},
 			Written: latency.NumberSum{Count: 1, Total: 2, Least: 2, Most: 2}}}
-	srv.service.UpdateCounters()
+	srv.service.FlushConnCounters()
 	if got := srv.service.Counters.Namespaces.List(); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -52,7 +52,7 @@ func TestARefusedMultiHasAResultForEachStep(t *testing.T) {
 		{"throttled", func(client *peer) {
 			client.srv.service.opt.Throttle.RefuseWait = time.Millisecond
 			for len(client.in) > 0 { // until the server has read it
-				n := copy(client.conn.Buffer(), client.in)
+				n := copy(client.conn.ReceiveBuffer(), client.in)
 				client.in = client.in[n:]
 				client.conn.Received(n, nil)
 			}

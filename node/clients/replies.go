@@ -13,9 +13,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// completeWrite answers the write with this sequence number, which was applied as record z. The state is locked,
+// answerAppliedWrite answers the write with this sequence number, which was applied as record z. The state is locked,
 // and mu is held.
-func (c *Conn) completeWrite(sequence uint64, z zxid.Zxid, res *tree.Result) {
+func (c *Conn) answerAppliedWrite(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	if c.stage == closed {
 		return
 	}
@@ -33,10 +33,10 @@ func (c *Conn) completeWrite(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	c.queue.Pop()
 	c.s.large.Release(&r.Large)
 	c.s.writes.Release(1, r.InFlight)
-	c.window.Complete(int(r.BodyBytes), c.s.batch.time(c.s.host), z)
+	c.window.CompleteOldestWrite(int(r.BodyBytes), c.s.batch.cachedNow(c.s.host), z)
 	code := res.Err
 	if r.Forbidden != nil { // an access rule in dry-run mode has objected to the write
-		c.client.FinishForbiddenWrite(r.Forbidden, code == wire.ErrNodeExists)
+		c.client.ReportForbiddenWrite(r.Forbidden, code == wire.ErrNodeExists)
 	}
 	if code == wire.ErrSessionMoved || code == wire.ErrSessionExpired {
 		c.closeWhenSent()
@@ -46,15 +46,15 @@ func (c *Conn) completeWrite(sequence uint64, z zxid.Zxid, res *tree.Result) {
 	c.out.GrowForWriteReplies(1 + c.queue.WritesInFlight())
 	reply := c.out.BeginReply(wire.ReplyHeader{Xid: r.Xid, Zxid: int64(z), Err: code})
 	if code == wire.OK {
-		reply.Set(res.AppendReply(reply.Buffer(), r.Op))
+		reply.SetBuffer(res.AppendReply(reply.Buffer(), r.Op))
 		if r.Op == wire.OpReconfig {
 			c.dialect.RewriteConfigReply(reply)
 		}
-		c.dialect.LimitWriteReply(&r, reply)
+		c.dialect.ReplaceWriteReplyIfTooLong(&r, reply)
 	} else {
 		c.dialect.CompleteErrorReply(&r, reply, code)
 	}
-	took := c.countReply(&r, z, reply.End(), c.s.batch.time(c.s.host))
+	took := c.countReply(&r, z, reply.End(), c.s.batch.cachedNow(c.s.host))
 	c.s.batch.writes.Add(took)
 	if r.Op == wire.OpCloseSession {
 		c.closeWhenSent() // requests after it are not answered
@@ -100,7 +100,7 @@ func (c *Conn) answerQueuedRequests() {
 		c.encodeQueuedWrites()
 	}
 	if c.queue.NeedsReplyLength() && c.stage < flushing {
-		c.sizeRepliesAndEncodeWrites()
+		c.releaseWritesBehindReads()
 	}
 	submitted := c.submitWrites()
 	if submitted {
@@ -115,7 +115,7 @@ func (c *Conn) answerQueuedRequests() {
 // instead. The state is locked, and mu is held.
 func (c *Conn) answerRequest(r *pipeline.Request, permits *budget.Permits) (answered bool) {
 	if f := r.Forbidden; f != nil {
-		exists := c.client.FinishForbiddenWrite(f, f.DependsOnExistence() && c.s.znodeExists(pipeline.PathOf(r.Op, r.Body)))
+		exists := c.client.ReportForbiddenWrite(f, f.DependsOnExistence() && c.s.znodeExists(pipeline.PathOf(r.Op, r.Body)))
 		if exists {
 			r.Code = wire.ErrNodeExists
 		}
@@ -127,20 +127,20 @@ func (c *Conn) answerRequest(r *pipeline.Request, permits *budget.Permits) (answ
 	if unknownOp {
 		header.Zxid = -1
 	}
-	if pipeline.IsLogin(r.Op) || closesConnection(r.Code) {
+	if pipeline.IsLogin(r.Op) || isFatalAuthError(r.Code) {
 		header.Zxid = 0
 	}
 	switch {
 	case r.Code == wire.OK && (r.Op.Class() == wire.ClassRead || r.Op == wire.OpLinearizable):
-		return c.read(r, header, permits)
+		return c.answerRead(r, header, permits)
 	case r.Code == wire.OK && r.Op.Class() == wire.ClassWatch:
 		return c.handleWatchRequest(r, header)
 	}
 	reply := c.out.BeginReply(header)
 	c.appendReplyBody(r, reply)
-	c.finishReply(r, reply.End())
+	c.recordReadReply(r, reply.End())
 	switch {
-	case closesConnection(r.Code) || unknownOp:
+	case isFatalAuthError(r.Code) || unknownOp:
 		c.closeWhenSent()
 	case r.Op == wire.OpCloseSession && r.Code == wire.OK:
 		c.s.locals.Remove(c.client.Session())
@@ -152,18 +152,18 @@ func (c *Conn) answerRequest(r *pipeline.Request, permits *budget.Permits) (answ
 // appendReplyBody completes the reply to a request that does not read the state.
 func (c *Conn) appendReplyBody(r *pipeline.Request, reply output.Reply) {
 	switch {
-	case r.Op == wire.OpSASL && (r.Code == wire.OK || closesConnection(r.Code)):
-		reply.Set(append(reply.Buffer(), r.Body...))
+	case r.Op == wire.OpSASL && (r.Code == wire.OK || isFatalAuthError(r.Code)):
+		reply.SetBuffer(append(reply.Buffer(), r.Body...))
 	case r.Code != wire.OK:
 		c.dialect.CompleteErrorReply(r, reply, r.Code)
 	case r.Op == wire.OpCopy:
-		reply.Set(append(reply.Buffer(), r.Body...))
+		reply.SetBuffer(append(reply.Buffer(), r.Body...))
 	case r.Op == wire.OpSync:
 		appendSyncReply(r.Body, reply)
 	case r.Op == wire.OpWhoAmI:
-		reply.Set((&wire.WhoAmIResponse{Clients: c.client.Users()}).Append(reply.Buffer()))
+		reply.SetBuffer((&wire.WhoAmIResponse{Clients: c.client.RedactedIdentities()}).Append(reply.Buffer()))
 	case r.Op == wire.OpSetReplyLimit:
-		c.dialect.SetReplyLimit(r.Body, reply)
+		c.dialect.HandleSetReplyLimit(r.Body, reply)
 	}
 }
 
@@ -176,16 +176,16 @@ func appendSyncReply(request []byte, reply output.Reply) {
 		reply.Fail(body.Code())
 		return
 	}
-	reply.Set(p.Append(reply.Buffer()))
+	reply.SetBuffer(p.Append(reply.Buffer()))
 }
 
-// finishReply updates the step's cost and the statistics after a reply of size bytes to a request that needed no
+// recordReadReply updates the step's cost and the statistics after a reply of size bytes to a request that needed no
 // transaction.
-func (c *Conn) finishReply(r *pipeline.Request, size int) {
+func (c *Conn) recordReadReply(r *pipeline.Request, size int) {
 	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
-	took := c.countReply(r, c.s.state.Current().Zxid, size, c.replyTime(c.s.host))
+	took := c.countReply(r, c.s.state.Current().Zxid, size, c.coarseNow(c.s.host))
 	c.stats.ObserveReadLatency(took)
-	c.checkOutput()
+	c.enforceOutputLimit()
 }
 
 // countReply counts a reply of this many bytes, and returns how long its request took.
@@ -196,8 +196,8 @@ func (c *Conn) countReply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.
 	return c.stats.CountReply(r, z, bytes, now)
 }
 
-// closesConnection reports whether the connection is closed after a reply with this code.
-func closesConnection(code wire.ErrorCode) bool {
+// isFatalAuthError reports whether the connection is closed after a reply with this code.
+func isFatalAuthError(code wire.ErrorCode) bool {
 	return code == wire.ErrAuthFailed || code == wire.ErrSessionClosedRequireSASLAuth
 }
 

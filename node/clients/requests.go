@@ -24,15 +24,15 @@ const (
 
 // serveBufferedRequests handles complete requests in the buffer, up to the limits of a step.
 func (c *Conn) serveBufferedRequests() worker.State {
-	payload, ok := c.dialect.NextRequest(&c.in)
+	payload, ok := c.dialect.PeekRequest(&c.in)
 	if ok && payload == nil {
 		return c.awaitRestOfFrame()
 	}
 	c.active.Store(true)
-	if c.repeats && needsFiles(payload) && !c.prepareReplyFromFiles(payload) {
-		return c.awaitRecord()
+	if c.repeats && isBackupRequest(payload) && !c.prepareBackupReply(payload) {
+		return c.pauseUntilNextApplied()
 	}
-	accepts, reads := c.prepareForRequest(payload)
+	accepts, reads := c.admitRequestOrPause(payload)
 	if !accepts {
 		return worker.Parked
 	}
@@ -77,19 +77,19 @@ func (c *Conn) awaitRestOfFrame() worker.State {
 		c.mu.Unlock()
 		if !fits {
 			c.closeGracefully()
-			return c.endInput()
+			return c.stopHandlingInput()
 		}
 	}
 	return c.awaitInput()
 }
 
-// prepareForRequest reports whether this server accepts requests now, and whether the step reads the state. If the server accepts
+// admitRequestOrPause reports whether this server accepts requests now, and whether the step reads the state. If the server accepts
 // no requests, the connection is woken later.
-func (c *Conn) prepareForRequest(payload []byte) (accepts, reads bool) {
+func (c *Conn) admitRequestOrPause(payload []byte) (accepts, reads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.delivery.OnClientInput(c.in.LastArrival())
-	tokenValid := c.isLoopAlive()
+	tokenValid := c.checkEventLoopLiveness()
 	if c.stage >= flushing {
 		return true, false // the connection is closing, and its step must run so that it can end
 	}
@@ -118,7 +118,7 @@ func (c *Conn) handleRequests() worker.State {
 	c.dialect.RaiseLimitIfClickHouse()
 	for n := 0; n < stepRequestsMax && c.cost < stepCostMax; n++ {
 		if c.stage >= flushing {
-			return c.endInput()
+			return c.stopHandlingInput()
 		}
 		if reason := c.backlogPauseReason(); reason != flowcontrol.None {
 			if c.frame.HasClaim() && c.outputFull() {
@@ -126,7 +126,7 @@ func (c *Conn) handleRequests() worker.State {
 			}
 			return c.pause(reason)
 		}
-		payload, ok := c.dialect.NextRequest(&c.in)
+		payload, ok := c.dialect.PeekRequest(&c.in)
 		if ok && payload == nil {
 			return worker.Input
 		}
@@ -156,7 +156,7 @@ func (c *Conn) handleRequests() worker.State {
 			}
 		}
 		c.repeats = !c.handleRequest(payload)
-		if c.repeats && needsFiles(payload) {
+		if c.repeats && isBackupRequest(payload) {
 			return worker.Again // begin a new step, which holds no lock yet
 		}
 		if c.repeats {
@@ -171,7 +171,7 @@ func (c *Conn) handleRequests() worker.State {
 // closeAfterBadRequest closes the connection after its pending output, because its next request cannot be handled. mu is held.
 func (c *Conn) closeAfterBadRequest() worker.State {
 	c.closeWhenSent()
-	return c.endInput()
+	return c.stopHandlingInput()
 }
 
 // handleRequest handles one request. It returns false for a read that must wait for a permit of the budget for long replies,
@@ -183,7 +183,7 @@ func (c *Conn) handleRequest(payload []byte) (handled bool) {
 	op := pipeline.OpOf(payload)
 	body := payload[wire.RequestHeaderBytes:]
 	r := pipeline.Request{Xid: pipeline.XidOf(payload), Op: op, At: c.in.LastArrival()}
-	r.Code = c.client.CheckRequest(op, body)
+	r.Code = c.client.AuthorizeRequest(op, body)
 	if r.Code == wire.OK && c.s.opt.Throttle.RefuseWait > 0 && c.waitedTooLong(op) {
 		c.client.LogRefusal(clientlog.WaitedTooLong, clientlog.Details{})
 		r.Code = wire.ErrThrottledOp
@@ -202,7 +202,7 @@ func (c *Conn) handleRequest(payload []byte) (handled bool) {
 		r.Body = body
 		return c.answerOrEnqueue(&r)
 	case wire.ClassWrite, wire.ClassReconfig:
-		c.write(&r, body)
+		c.handleWrite(&r, body)
 	case wire.ClassSync:
 		r.Kind = pipeline.AfterReadIndex
 		r.Round = c.s.loop.ReadIndex()
@@ -210,7 +210,7 @@ func (c *Conn) handleRequest(payload []byte) (handled bool) {
 		c.enqueue(&r)
 		c.s.syncs.add(c)
 	case wire.ClassConnection:
-		if !c.repeats && needsFiles(payload) {
+		if !c.repeats && isBackupRequest(payload) {
 			return false
 		}
 		c.handleConnectionRequest(&r, body)
@@ -239,7 +239,7 @@ func (c *Conn) handleConnectionRequest(r *pipeline.Request, body []byte) {
 	case wire.OpPing:
 		r.Xid = wire.XidPing
 		if c.reconfig.isWaiting() {
-			c.answerPingEarly(r)
+			c.answerPingOutOfOrder(r)
 			return
 		}
 	case wire.OpAuth:
@@ -251,7 +251,7 @@ func (c *Conn) handleConnectionRequest(r *pipeline.Request, body []byte) {
 	case wire.OpSetReplyLimit:
 		r.Body = body
 	case wire.OpCopy:
-		c.takePiece(r)
+		c.takePreparedCopyReply(r)
 	default: // whoAmI is answered later, in the order of the requests
 	}
 	if !answered {

@@ -29,9 +29,9 @@ type batch struct {
 	spent int
 }
 
-// time returns when the batch's first write was answered. The replies of a batch are sent together, so they share one
+// cachedNow returns when the batch's first write was answered. The replies of a batch are sent together, so they share one
 // reading of the clock.
-func (b *batch) time(host worker.Host) time.Duration {
+func (b *batch) cachedNow(host worker.Host) time.Duration {
 	if b.at == 0 {
 		b.at = host.Now()
 	}
@@ -58,23 +58,23 @@ func (s *Service) Reply(req uint64, z zxid.Zxid, txn *tree.Transaction, res *tre
 			c.onSessionResult(res)
 		}
 	default:
-		if c.postponeReconfig(txn, res) {
+		if c.deferReconfigIfPremature(txn, res) {
 			return
 		}
-		s.auditAndCountResult(c, txn, res)
+		s.processWriteResult(c, txn, res)
 		c.cost = 0
-		c.completeWrite(tree.RequestSequence(req), z, res)
+		c.answerAppliedWrite(tree.RequestSequence(req), z, res)
 		s.batch.spent += c.cost
 	}
 	s.markDirty(c)
 }
 
-// auditAndCountResult audits and counts the result of a client's write. If the write has failed, it may replace the error by one
+// processWriteResult audits and counts the result of a client's write. If the write has failed, it may replace the error by one
 // that the client's library can handle. c.mu is held.
-func (s *Service) auditAndCountResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
+func (s *Service) processWriteResult(c *Conn, txn *tree.Transaction, res *tree.Result) {
 	audited := txn.Format3 && c.client.ReportLateRefusal(txn, res)
 	if s.audit != nil && !audited {
-		s.audit.Write(c.client.AuditActor(), txn, res)
+		s.audit.LogTransaction(c.client.AuditActor(), txn, res)
 	}
 	if res.Failed() {
 		if res.FullQuota != "" {
@@ -141,7 +141,7 @@ func (s *Service) WatchEvent(w tree.WatcherID, ev *tree.Event) {
 
 // WatchEvents implements tree.BatchSink.
 func (s *Service) WatchEvents(w tree.WatcherID, batch *tree.Events) {
-	s.batch.spent += s.events.CountBatch(batch.Batch) + eventCost
+	s.batch.spent += s.events.BeginEventBatch(batch.Batch) + eventCost
 	c := s.conns.Find(uint64(w))
 	if c == nil {
 		return
@@ -150,7 +150,7 @@ func (s *Service) WatchEvents(w tree.WatcherID, batch *tree.Events) {
 	defer c.mu.Unlock()
 	if c.mayStillReply() {
 		c.feed.AddBatch(batch)
-		c.checkOutput()
+		c.enforceOutputLimit()
 		s.markDirty(c)
 	}
 }
@@ -161,7 +161,7 @@ func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) 
 	if owner == s.opt.Server {
 		c = s.conns.Find(tree.RequestConnection(req))
 	}
-	old := s.conns.AttachSession(session, c)
+	old := s.conns.SwapSessionConn(session, c)
 	if old != nil && old != c {
 		s.closeOnFlush(old)
 	}
@@ -169,7 +169,7 @@ func (s *Service) SessionMoved(session uint64, owner zxid.ServerID, req uint64) 
 
 // SessionClosed implements replica.Sink.
 func (s *Service) SessionClosed(res *tree.Result) {
-	c := s.conns.AttachSession(res.Session.ID, nil)
+	c := s.conns.SwapSessionConn(res.Session.ID, nil)
 	if s.audit != nil && res.Session.Owner == s.opt.Server {
 		s.auditSessionEnd(c, res)
 	}
@@ -187,7 +187,7 @@ func (s *Service) auditSessionEnd(c *Conn, res *tree.Result) {
 		c.mu.Unlock()
 	}
 	who.Session = res.Session.ID
-	s.audit.LogSessionEnd(who, res.Ephemerals)
+	s.audit.LogDeletedEphemerals(who, res.Ephemerals)
 }
 
 // connByID returns the connection with this id, or nil. A batch usually has several writes of one connection in a
@@ -231,7 +231,7 @@ const flushAtOnce = 4
 // argument 'busy' says that another batch is waiting.
 func (s *Service) Flush(busy bool) {
 	if s.batch.writes.Count > 0 {
-		s.Counters.Writes.MergeAll(&s.batch.writes)
+		s.Counters.Writes.MergeHistogram(&s.batch.writes)
 		s.batch.writes = latency.Histogram{}
 	}
 	s.events.Flush()
@@ -248,7 +248,7 @@ func (s *Service) Flush(busy bool) {
 			c.send()
 		}
 	default:
-		s.senders.replies.Add(s.batch.dirty...)
+		s.senders.replies.Enqueue(s.batch.dirty...)
 	}
 	clear(s.batch.dirty)
 	s.batch.dirty = s.batch.dirty[:0]

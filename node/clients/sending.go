@@ -63,15 +63,15 @@ func (c *Conn) answerDeferred() {
 // client that always lags behind its events would never get a reply. mu is held.
 func (c *Conn) outputFull() bool { return c.out.ReplyBytes() >= c.s.opt.StepBytes }
 
-// checkOutput does nothing unless the pending output is large. It then counts the output's memory, and closes the
+// enforceOutputLimit does nothing unless the pending output is large. It then counts the output's memory, and closes the
 // connection if the output exceeds outBytesMax. mu is held.
-func (c *Conn) checkOutput() {
+func (c *Conn) enforceOutputLimit() {
 	if c.out.NeedsEagerAccounting() {
-		c.checkLargeOutput()
+		c.enforceLimitOnLargeOutput()
 	}
 }
 
-func (c *Conn) checkLargeOutput() {
+func (c *Conn) enforceLimitOnLargeOutput() {
 	c.out.UpdateMemoryUsage()
 	if c.out.Len() > outBytesMax && c.stage != closed {
 		c.client.LogRefusal(clientlog.EventsUnread, clientlog.Details{Size: int64(c.out.Len()), Limit: outBytesMax})
@@ -122,7 +122,7 @@ func (c *Conn) sendAll() {
 			// megabyte.
 			if encoded {
 				c.scheduled = true
-				c.s.senders.events.Add(c)
+				c.s.senders.events.Enqueue(c)
 				break
 			}
 			encoded = true
@@ -141,12 +141,12 @@ func (c *Conn) sendAll() {
 // sendNext passes the next bytes to the socket, and reports whether the socket has accepted all of them. If it has not,
 // either the connection was aborted, or the socket calls OnSendDone later, which continues sending.
 func (c *Conn) sendNext() (accepted bool) {
-	b := c.out.Next()
+	b := c.out.NextBytesToSend()
 	if len(b) == 0 {
 		return c.out.NoteSent(0)
 	}
 	if c.sidecar != nil {
-		b = c.sidecar.PinToThisServer(b)
+		b = c.sidecar.PrependStayNoticeIfNeeded(b)
 	}
 	c.out.UpdateMemoryUsage()
 	c.mu.Unlock()
@@ -166,10 +166,10 @@ func (c *Conn) sendNext() (accepted bool) {
 
 // onRepliesSent continues the requests that have waited for the client to read. mu is held.
 func (c *Conn) onRepliesSent() {
-	c.flow.NoteSent(c.queue.Len() > 0)
+	c.flow.NoteOutputDrained(c.queue.Len() > 0)
 	c.resumeIfBacklogShrank()
 	c.shrinkReplyClaim()
 	if c.flow.Deferred() && !c.queuePermits.Waiting() {
-		c.s.senders.replies.Add(c)
+		c.s.senders.replies.Enqueue(c)
 	}
 }

@@ -43,21 +43,21 @@ func (w *shedder) Step() worker.Next {
 	}
 	due := w.due.Swap(false)
 	if due {
-		w.s.shedOutput()
-		w.s.shedWatches()
+		w.s.closeSlowestReaders()
+		w.s.closeLargestWatchers()
 	}
 	return worker.Next{State: worker.Parked}
 }
 
-// shedWatches closes the connections with the most watches until the remaining watches no longer overflow their limit.
+// closeLargestWatchers closes the connections with the most watches until the remaining watches no longer overflow their limit.
 // The sessions of these clients continue.
-func (s *Service) shedWatches() {
+func (s *Service) closeLargestWatchers() {
 	bytes := s.MemoryUsage()[usage.Watches].Bytes
-	if !s.watchLimit.Overflows(bytes) {
+	if !s.watchLimit.IsFarExceededBy(bytes) {
 		return
 	}
-	for _, w := range s.watchers() {
-		if !s.watchLimit.Overflows(bytes) {
+	for _, w := range s.connsByWatchMemory() {
+		if !s.watchLimit.IsFarExceededBy(bytes) {
 			return
 		}
 		bytes -= w.bytes
@@ -70,10 +70,10 @@ func (s *Service) shedWatches() {
 	}
 }
 
-// shedTLSBuffers closes idle connections whose TLS record buffers have grown, for as long as these buffers push the
+// closeIdleTLSConnsOverLimit closes idle connections whose TLS record buffers have grown, for as long as these buffers push the
 // sessions over their memory limit. Nothing else frees such a buffer. The clients reconnect, and their sessions
 // continue.
-func (s *Service) shedTLSBuffers() {
+func (s *Service) closeIdleTLSConnsOverLimit() {
 	limit := s.opt.SessionsBytesMax
 	if limit == 0 || !s.tlsBuffers.InUse() {
 		return

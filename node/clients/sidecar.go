@@ -14,7 +14,7 @@ import (
 func (c *Conn) parseSidecarOffer(rest []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sidecar = sidecar.New(rest, sidecar.Parts{
+	c.sidecar = sidecar.ParseOffer(rest, sidecar.Parts{
 		State:   c.s.state,
 		Who:     &c.client,
 		Out:     &c.out,
@@ -24,9 +24,9 @@ func (c *Conn) parseSidecarOffer(rest []byte) {
 	})
 }
 
-// refuseSidecarResume refuses a sidecar's connect request if this server cannot resume the connection, and reports
+// refuseIfSidecarCannotResume refuses a sidecar's connect request if this server cannot resume the connection, and reports
 // whether it did.
-func (c *Conn) refuseSidecarResume() bool {
+func (c *Conn) refuseIfSidecarCannotResume() bool {
 	if c.sidecar == nil {
 		return false
 	}
@@ -56,7 +56,7 @@ func (c *Conn) sendResumeZxidIfDue(now time.Duration) {
 func (c *Conn) sendSoon() {
 	if !c.scheduled {
 		c.scheduled = true
-		c.s.senders.replies.Add(c)
+		c.s.senders.replies.Enqueue(c)
 	}
 }
 

@@ -27,10 +27,10 @@ func (s *Service) closeStalledSenders(now time.Duration) {
 	}
 }
 
-// freeReplyMemory helps the reads that wait for memory. It lowers the claims of clients that have read their earlier
+// closeStalledReaders helps the reads that wait for memory. It lowers the claims of clients that have read their earlier
 // replies, so that they are served sooner. It closes the connections of clients that hold memory with unread replies,
 // and have stopped reading.
-func (s *Service) freeReplyMemory(now time.Duration) {
+func (s *Service) closeStalledReaders(now time.Duration) {
 	memory := s.unread.Budget()
 	if !memory.Contended() {
 		return
@@ -38,28 +38,28 @@ func (s *Service) freeReplyMemory(now time.Duration) {
 	for _, c := range s.conns.All() {
 		c.mu.Lock()
 		c.shrinkReplyClaim()
-		holdsReplies := c.out.Memory() > 0 && c.out.ReplyBytes() > 0
+		holdsReplies := c.out.RetainedBytes() > 0 && c.out.ReplyBytes() > 0
 		if holdsReplies && memory.Exhausted() && c.out.StalledFor(c.delivery.UndeliveredBytes(), now) >= stalledAfter {
-			c.client.LogRefusal(clientlog.StalledReader, clientlog.Details{Size: c.out.Memory()})
+			c.client.LogRefusal(clientlog.StalledReader, clientlog.Details{Size: c.out.RetainedBytes()})
 			c.abortLocked()
 		}
 		c.mu.Unlock()
 	}
 }
 
-// shedOutput closes the connections with the most unread output until the total is within the limit. Reads are paused
+// closeSlowestReaders closes the connections with the most unread output until the total is within the limit. Reads are paused
 // well below that limit, so only output that cannot wait, such as watch events, makes this necessary.
-func (s *Service) shedOutput() {
+func (s *Service) closeSlowestReaders() {
 	if !s.unread.Overflows() {
 		return
 	}
-	list := slices.DeleteFunc(s.conns.All(), func(c *Conn) bool { return c.out.Memory() == 0 })
-	slices.SortStableFunc(list, func(a, b *Conn) int { return cmp.Compare(b.out.Memory(), a.out.Memory()) })
+	list := slices.DeleteFunc(s.conns.All(), func(c *Conn) bool { return c.out.RetainedBytes() == 0 })
+	slices.SortStableFunc(list, func(a, b *Conn) int { return cmp.Compare(b.out.RetainedBytes(), a.out.RetainedBytes()) })
 	for _, c := range list {
 		if !s.unread.Overflows() {
 			return
 		}
-		c.client.LogRefusal(clientlog.MostUnread, clientlog.Details{Size: c.out.Memory(), Limit: s.opt.UnreadBytesMax})
+		c.client.LogRefusal(clientlog.MostUnread, clientlog.Details{Size: c.out.RetainedBytes(), Limit: s.opt.UnreadBytesMax})
 		c.abort()
 	}
 }

@@ -32,6 +32,6 @@ func (s *Service) expireSlowdowns(now time.Duration) {
 // wakeThrottledConns makes waiting connections look at the slowdowns again.
 func (s *Service) wakeThrottledConns() {
 	for _, c := range s.conns.All() {
-		c.notify(flowcontrol.SlowdownChanged)
+		c.wakeIfAwaiting(flowcontrol.SlowdownChanged)
 	}
 }

@@ -13,17 +13,17 @@ import (
 func (s *Service) SweepTimeouts(every time.Duration) (activeSessions []uint64) {
 	now := s.host.Now()
 	activeSessions = s.sweepConnections(now)
-	activeSessions = append(activeSessions, s.sessionsOfClosedConns(now)...)
+	activeSessions = append(activeSessions, s.takeActivityOfClosedConns(now)...)
 
 	pauseMax := every + time.Duration(clock.PauseMax)*time.Millisecond
 	for _, session := range s.locals.Expire(now, pauseMax) {
-		s.expireLocally(session)
+		s.closeExpiredLocalSession(session)
 	}
 	s.closeStalledSenders(now)
-	s.freeReplyMemory(now)
+	s.closeStalledReaders(now)
 	s.replyCache.EvictUnused()
-	s.countDroppedEvents()
-	s.shedTLSBuffers()
+	s.chargeEvictedEvents()
+	s.closeIdleTLSConnsOverLimit()
 	s.expiries.Summarize(&s.opt.Log, now)
 	s.expireSlowdowns(now)
 	s.disconnectRefusedClientsToRetry()
@@ -39,13 +39,13 @@ func (s *Service) SweepTimeouts(every time.Duration) (activeSessions []uint64) {
 // reports to the leader. It also asks for a read index, whose grant will confirm that the leader got this report; see
 // package lease.
 func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) {
-	expectsLeader := s.admitter.ExpectsLeader()
+	expectsLeader := s.admitter.InLeaderGracePeriod()
 	holding := s.isWaitingForLeader()
 	open := s.serving.State().AcceptsRequests()
 	anyLease := false
 	for _, c := range s.conns.All() {
 		if !expectsLeader {
-			c.retryConnect() // if there is still no leader, the client is then turned away
+			c.wakeIfAwaitingLeader() // if there is still no leader, the client is then turned away
 		}
 		if c.timedOut(now) {
 			if c.session.Load() == 0 {
@@ -55,11 +55,11 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 		}
 		id := c.session.Load()
 		s.renewLease(c)
-		c.repeatReconfig()
+		c.resubmitReconfigIfDue()
 		if c.lease.Exists() {
 			anyLease = true
 		}
-		active := c.takeActivity(now)
+		active := c.pollSessionActivity(now)
 		if !active || id == 0 {
 			continue
 		}
@@ -84,14 +84,14 @@ func (s *Service) sweepConnections(now time.Duration) (activeSessions []uint64) 
 	return activeSessions
 }
 
-// sessionsOfClosedConns returns the global sessions that were active on connections that have ended since the last sweep. Their
+// takeActivityOfClosedConns returns the global sessions that were active on connections that have ended since the last sweep. Their
 // timeouts, too, must count from their last requests. While the server waits for a new leader, it keeps these sessions
 // for the first report to that leader.
-func (s *Service) sessionsOfClosedConns(now time.Duration) (activeSessions []uint64) {
+func (s *Service) takeActivityOfClosedConns(now time.Duration) (activeSessions []uint64) {
 	if s.isWaitingForLeader() {
 		return nil
 	}
-	for _, id := range s.conns.TakeDisconnectedSessions() {
+	for _, id := range s.conns.TakeUnreportedSessions() {
 		if local := s.locals.Touch(id, now); !local {
 			activeSessions = append(activeSessions, id)
 		}
@@ -111,12 +111,12 @@ func (c *Conn) timedOut(now time.Duration) bool {
 	return !c.delivery.MustLinger(now)
 }
 
-// takeActivity reports whether the client was active since the last call, or is waiting for this server. It also adds
+// pollSessionActivity reports whether the client was active since the last call, or is waiting for this server. It also adds
 // the connection's reads to the shared counters, and updates its sidecar, if it has one.
 //
 // A paused connection does not read, and so cannot see the end of its stream. The operating system must then tell
 // whether the client is still connected.
-func (c *Conn) takeActivity(now time.Duration) bool {
+func (c *Conn) pollSessionActivity(now time.Duration) bool {
 	active := c.active.Swap(false)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -131,8 +131,8 @@ func (c *Conn) takeActivity(now time.Duration) bool {
 // LogExpiry logs an expiry. The event loop calls it without a lock.
 func (s *Service) LogExpiry(expiry *tree.Expiry) { s.expiries.Add(&s.opt.Log, expiry, s.host.Now()) }
 
-// expireLocally closes and logs a local session that has expired.
-func (s *Service) expireLocally(session localsession.Expired[*Conn]) {
+// closeExpiredLocalSession closes and logs a local session that has expired.
+func (s *Service) closeExpiredLocalSession(session localsession.Expired[*Conn]) {
 	expiry := tree.Expiry{
 		Session:   tree.Session{ID: session.ID, TimeoutMs: int32(session.Timeout.Milliseconds()), Owner: s.opt.Server},
 		SilenceMs: session.Silence.Milliseconds(),

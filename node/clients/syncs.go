@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 )
 
-// syncs are the connections whose syncs wait for a read index.
-type syncs struct {
+// syncWaiters are the connections whose syncs wait for a read index.
+type syncWaiters struct {
 	reached atomic.Uint64 // the last completed round of read indexes
 
 	mu      sync.Mutex
@@ -14,7 +14,7 @@ type syncs struct {
 }
 
 // add makes c continue when a read index is reached. c.mu is held.
-func (s *syncs) add(c *Conn) {
+func (s *syncWaiters) add(c *Conn) {
 	if c.waitsForIndex {
 		return
 	}
@@ -24,7 +24,7 @@ func (s *syncs) add(c *Conn) {
 	s.waiting = append(s.waiting, c)
 }
 
-func (s *syncs) take() []*Conn {
+func (s *syncWaiters) take() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	waiting := s.waiting
@@ -53,8 +53,8 @@ func (s *Service) ReadIndexReached(round uint64) {
 	}
 }
 
-// Sync asks the leader what is committed. The returned function reports whether this server has applied all of it.
-func (s *Service) Sync() (reached func() bool) {
+// RequestReadIndex asks the leader what is committed. The returned function reports whether this server has applied all of it.
+func (s *Service) RequestReadIndex() (reached func() bool) {
 	round := s.loop.ReadIndex()
 	s.loop.Wake(false)
 	return func() bool { return s.syncs.reached.Load() >= round }

@@ -32,11 +32,11 @@ func scaleThresholds(longBytes int) thresholds {
 // hasManyConns reports whether the server has so many connections that their pipelines could keep the event loop from running.
 func (s *Service) hasManyConns() bool { return s.conns.Count() > s.thresholds.manyConns }
 
-// replyPermits returns how many connections may work on long replies at a time. With very many connections, it leaves one
+// maxConcurrentLongReplies returns how many connections may work on long replies at a time. With very many connections, it leaves one
 // CPU free, even if the machine has only two CPUs. The reason is that the goroutines of the links to other servers run
 // only after all connections that were woken before them. On the free CPU, each of these connections finds no free permit
 // and pauses at once, so the links do not wait long.
-func (s *Service) replyPermits() int {
+func (s *Service) maxConcurrentLongReplies() int {
 	switch permits := s.opt.CostlySteps; {
 	case permits == 0:
 		return math.MaxInt
@@ -47,9 +47,9 @@ func (s *Service) replyPermits() int {
 	}
 }
 
-// watchPermits returns how many connections may change many watches at a time. All watches share one lock, so a second
+// maxConcurrentWatchBatches returns how many connections may change many watches at a time. All watches share one lock, so a second
 // connection would only wait for that lock while it keeps the state locked.
-func (s *Service) watchPermits() int {
+func (s *Service) maxConcurrentWatchBatches() int {
 	if s.opt.CostlySteps == 0 {
 		return math.MaxInt
 	}

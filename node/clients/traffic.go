@@ -8,7 +8,7 @@ import (
 )
 
 // Traffic returns the traffic since the start or the last ResetTraffic, and the number of unanswered
-// requests. It also does the work of UpdateCounters, so that a probe visits each connection only once.
+// requests. It also does the work of FlushConnCounters, so that a probe visits each connection only once.
 func (s *Service) Traffic() (t Traffic, outstanding int) {
 	s.traffic.Lock()
 	defer s.traffic.Unlock()
@@ -26,18 +26,18 @@ func (s *Service) ResetTraffic() {
 	s.traffic.Lock()
 	defer s.traffic.Unlock()
 	s.traffic.Reset()
-	s.forEachConnLocked(func(c *Conn) { s.traffic.Exclude(&c.stats) })
+	s.forEachConnLocked(func(c *Conn) { s.traffic.SubtractTrafficOf(&c.stats) })
 }
 
-// ResetConnections resets the counters of all connections.
-func (s *Service) ResetConnections() {
+// ResetConnectionStats resets the counters of all connections.
+func (s *Service) ResetConnectionStats() {
 	s.traffic.Lock()
 	defer s.traffic.Unlock()
-	s.forEachConnLocked(func(c *Conn) { s.traffic.Absorb(&c.stats) })
+	s.forEachConnLocked(func(c *Conn) { s.traffic.MoveStatsFrom(&c.stats) })
 }
 
-// UpdateCounters adds the reads since the last sweep to Counters.Reads and Counters.Namespaces.
-func (s *Service) UpdateCounters() { s.forEachConnLocked(func(c *Conn) { c.stats.FlushCounters() }) }
+// FlushConnCounters adds the reads since the last sweep to Counters.Reads and Counters.Namespaces.
+func (s *Service) FlushConnCounters() { s.forEachConnLocked(func(c *Conn) { c.stats.FlushCounters() }) }
 
 // forEachConnLocked calls do for each connection, with its lock held.
 func (s *Service) forEachConnLocked(do func(*Conn)) {
@@ -50,15 +50,15 @@ func (s *Service) forEachConnLocked(do func(*Conn)) {
 
 // Latency returns the combined latencies of reads and writes.
 func (s *Service) Latency() latency.Sum {
-	s.UpdateCounters()
+	s.FlushConnCounters()
 	l := s.Counters.Reads.Get().Sum
 	l.Merge(s.Counters.Writes.Get().Sum)
 	return l
 }
 
-// Activity returns an estimate of the traffic in the last seconds, with one entry for each path of a sampled frame. The
+// SampledActivity returns an estimate of the traffic in the last seconds, with one entry for each path of a sampled frame. The
 // caller adds them up.
-func (s *Service) Activity() []Activity { return s.sampler.Activity(s.host.Now()) }
+func (s *Service) SampledActivity() []Activity { return s.sampler.Activity(s.host.Now()) }
 
 // LongMessages returns the latest requests and replies that were near or above their size limit. The argument is their
 // maximum age.

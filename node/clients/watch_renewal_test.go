@@ -64,7 +64,7 @@ func TestThrottleRefusesNoRequestOfTheLibrary(t *testing.T) {
 	client.write(1, wire.OpAuth, (&wire.AuthPacket{Scheme: []byte("digest"), Auth: []byte("a:b")}).Append(nil))
 	client.write(2, wire.OpSetWatches, renewal(0, "/missing"))
 	client.write(3, wire.OpGetData, get("/"))
-	client.conn.Received(copy(client.conn.Buffer(), client.in), nil)
+	client.conn.Received(copy(client.conn.ReceiveBuffer(), client.in), nil)
 	srv.now += 2 * time.Second
 	client.conn.Step()
 	if got, want := client.replies(), []string{"1:0", "event", "2:0", "3:-127"}; !slices.Equal(got, want) {

@@ -17,7 +17,7 @@ import (
 // is locked, and mu is held.
 func (c *Conn) handleWatchRequest(r *pipeline.Request, header wire.ReplyHeader) (answered bool) {
 	renews := pipeline.IsSetWatches(r.Op)
-	if renews && len(r.Body) > c.s.thresholds.manyWatches && c.watcher.RefusesSetWatches(r.Op, r.Body) {
+	if renews && len(r.Body) > c.s.thresholds.manyWatches && c.watcher.SetWatchesExceedsLimit(r.Op, r.Body) {
 		c.closeWhenSent()
 		return false
 	}
@@ -40,10 +40,10 @@ func (c *Conn) handleWatchRequest(r *pipeline.Request, header wire.ReplyHeader) 
 	}
 	reply := c.out.BeginReply(header)
 	if code == wire.OK {
-		reply.Set(append(reply.Buffer(), body...))
+		reply.SetBuffer(append(reply.Buffer(), body...))
 	}
 	c.countReply(r, zxid.Zxid(header.Zxid), reply.End(), c.s.host.Now())
-	c.checkOutput()
+	c.enforceOutputLimit()
 	return true
 }
 
@@ -54,7 +54,7 @@ func (c *Conn) resumeWatches(r *pipeline.Request, header wire.ReplyHeader) (answ
 		c.closeWhenSent()
 		return false
 	}
-	c.finishReply(r, c.out.BeginReply(header).End())
+	c.recordReadReply(r, c.out.BeginReply(header).End())
 	return true
 }
 
@@ -85,8 +85,8 @@ type eventWriter struct{ c *Conn }
 
 func (e eventWriter) WatchEvent(_ tree.WatcherID, ev *tree.Event) {
 	if e.c.mayStillReply() {
-		e.c.feed.Add(ev)
-		e.c.checkOutput()
+		e.c.feed.AddIfVisible(ev)
+		e.c.enforceOutputLimit()
 	}
 }
 
@@ -107,7 +107,7 @@ func (c *Conn) dropWatches() worker.State {
 	peak := int(c.watcher.PeakBytes())
 	if peak > c.s.thresholds.manyWatches && !c.stepPermits.Has(c.s.drops) {
 		defer c.mu.Unlock()
-		c.stepPermits.Await(c.s.drops, peak)
+		c.stepPermits.Request(c.s.drops, peak)
 		return c.pause(flowcontrol.WatchPermit)
 	}
 	c.mu.Unlock()
@@ -123,9 +123,9 @@ func (s *Service) EventHistoryBytes() int64 {
 	return used
 }
 
-// countDroppedEvents finds the events that the history has dropped, but that are still in memory because they are being
+// chargeEvictedEvents finds the events that the history has dropped, but that are still in memory because they are being
 // replayed to slow clients. It counts them as unread output. The event loop calls it.
-func (s *Service) countDroppedEvents() {
+func (s *Service) chargeEvictedEvents() {
 	s.events.ReleaseEvictedEvents()
 	for _, c := range s.conns.All() {
 		if !c.out.HasSources() {

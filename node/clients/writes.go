@@ -32,8 +32,8 @@ import (
 // Request.InFlight against the server's writes in flight, and Request.BodyBytes against the connection's window, which keeps a bulk
 // writer from delaying others. backpressure.go lists the waits that these limits cause.
 
-// write validates a write and encodes it for the event loop, now or later.
-func (c *Conn) write(r *pipeline.Request, body []byte) {
+// handleWrite validates a write and encodes it for the event loop, now or later.
+func (c *Conn) handleWrite(r *pipeline.Request, body []byte) {
 	if c.terms.local && r.Op == wire.OpCloseSession {
 		c.stage = leaving
 		c.answerOrEnqueue(r)
@@ -41,10 +41,10 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 	}
 	switch r.Op {
 	case wire.OpReconfig:
-		body = c.dialect.TranslateReconfig(body)
+		body = c.dialect.RenumberServerZeroInReconfig(body)
 		r.Code = c.checkReconfig(body)
 	case wire.OpMirror:
-		r.Code = c.checkMirror(body)
+		r.Code = c.admitMirrorRequest(body)
 	case wire.OpMulti:
 		r.Multi, r.Code = c.checkMulti(body)
 	default:
@@ -54,7 +54,7 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 		}
 	}
 	if r.Code == wire.OK {
-		r.Forbidden = c.client.CheckWrite(r.Op, body, c.parentExists)
+		r.Forbidden = c.client.CheckWriteAccessRules(r.Op, body, c.parentExists)
 	}
 	if r.Forbidden.Enforced() {
 		r.Code = wire.ErrNoAuth
@@ -70,7 +70,7 @@ func (c *Conn) write(r *pipeline.Request, body []byte) {
 	r.InFlight = len(body)
 	r.Large, c.large = c.large, 0
 	if c.queue.AllSubmitted() && c.maySubmitNextWrite() {
-		c.encodeWrite(r, body) // the usual case: no copy of the body
+		c.addPendingTransaction(r, body) // the usual case: no copy of the body
 		c.queue.PushSubmitted(r)
 		return
 	}
@@ -90,15 +90,15 @@ func (c *Conn) parentExists(path []byte) bool { return c.stateLocked && c.s.znod
 
 // encodeQueuedWrites encodes the queued writes that may be submitted now. mu is held.
 func (c *Conn) encodeQueuedWrites() {
-	for r := c.queue.NextWrite(); r != nil && c.maySubmitNextWrite(); r = c.queue.NextWrite() {
-		c.encodeWrite(r, r.Body)
+	for r := c.queue.AdvanceToUnsubmittedWrite(); r != nil && c.maySubmitNextWrite(); r = c.queue.AdvanceToUnsubmittedWrite() {
+		c.addPendingTransaction(r, r.Body)
 		c.queue.DropBody(r)
 	}
 }
 
-// encodeWrite assigns a number to a write, and adds its transaction to c.pending, which submitWrites passes to the event loop. mu
+// addPendingTransaction assigns a number to a write, and adds its transaction to c.pending, which submitWrites passes to the event loop. mu
 // is held.
-func (c *Conn) encodeWrite(r *pipeline.Request, body []byte) {
+func (c *Conn) addPendingTransaction(r *pipeline.Request, body []byte) {
 	if c.terms.local && c.s.opt.LocalSessions.Upgrade && tree.CreatesEphemeral(r.Op, body) {
 		c.upgradeLocalSession()
 	}
@@ -138,7 +138,7 @@ func (c *Conn) encodeWrite(r *pipeline.Request, body []byte) {
 // value, because a pointer would make every transaction escape to the heap.
 func (c *Conn) withFormat3Fields(txn tree.Transaction) tree.Transaction {
 	txn.Format3 = true
-	txn.Restrict(c.client.Guard())
+	txn.Restrict(c.client.RefreshAccessGuard())
 	return txn
 }
 
@@ -188,12 +188,12 @@ func (c *Conn) submitWrites() bool {
 		}
 		return false
 	}
-	c.s.writes.Acquire(p.writes, p.bytes-p.counted)
+	c.s.writes.AddInFlight(p.writes, p.bytes-p.counted)
 	c.s.loop.Submit(p.framed)
 	if p.upgraded != 0 {
 		c.s.locals.Remove(p.upgraded) // later requests for the session are ordered after its upgrade
 	}
-	output.Recycle(p.framed)
+	output.RecycleBuffer(p.framed)
 	*p = submission{}
 	return true
 }
@@ -233,8 +233,8 @@ func (c *Conn) checkReconfig(body []byte) wire.ErrorCode {
 	return wire.OK
 }
 
-// checkMirror allows operators to copy another cluster into this one.
-func (c *Conn) checkMirror(body []byte) wire.ErrorCode {
+// admitMirrorRequest allows operators to copy another cluster into this one.
+func (c *Conn) admitMirrorRequest(body []byte) wire.ErrorCode {
 	if err := c.client.Require(auth.Manage); err != nil {
 		return wire.ErrNoAuth
 	}

@@ -10,18 +10,18 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Change is a client's transaction that has altered a znode which is not ephemeral
+// PersistentChange is a client's transaction that has altered a znode which is not ephemeral
 // (design note "Copies are compared by their last change").
-type Change struct {
+type PersistentChange struct {
 	Zxid    zxid.Zxid
 	Chain   uint64
 	TimeMs  int64
 	SetsACL bool
 }
 
-// Apply applies a record to a state, and makes c that record if it is a change. A step of an import or
+// ApplyAndTrack applies a record to a state, and makes c that record if it is a change. A step of an import or
 // a restore clears c.
-func (c *Change) Apply(s *replica.State, r record.Record) {
+func (c *PersistentChange) ApplyAndTrack(s *replica.State, r record.Record) {
 	var txn tree.Transaction
 	isTransaction := r.Kind == record.Transaction && tree.DecodeTransaction(r.Body(), &txn) == nil
 	mayChange := isTransaction && writesPersistentZnode(s.Tree, &txn)
@@ -29,9 +29,9 @@ func (c *Change) Apply(s *replica.State, r record.Record) {
 	s.Apply(r, nil)
 	switch {
 	case txn.Op == tree.OpMirror:
-		*c = Change{}
+		*c = PersistentChange{}
 	case mayChange && s.Tree.Digest() != before:
-		*c = Change{Zxid: r.Zxid, Chain: r.Chain, TimeMs: txn.TimeMs, SetsACL: txn.Op == tree.OpSetACL}
+		*c = PersistentChange{Zxid: r.Zxid, Chain: r.Chain, TimeMs: txn.TimeMs, SetsACL: txn.Op == tree.OpSetACL}
 	}
 }
 

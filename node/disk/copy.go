@@ -15,8 +15,8 @@ import (
 // listedMax limits the work for one list of snapshots. The oldest one is listed in any case.
 const listedMax = 256
 
-// SnapshotsUpTo returns the snapshots from which the log leads to the record z, the newest first.
-func (d *Disk) SnapshotsUpTo(z zxid.Zxid) (entries []wire.SnapshotEntry, err error) {
+// ReplayableSnapshotsUpTo returns the snapshots from which the log leads to the record z, the newest first.
+func (d *Disk) ReplayableSnapshotsUpTo(z zxid.Zxid) (entries []wire.SnapshotEntry, err error) {
 	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	if errors.Is(err, fs.ErrNotExist) { // one was removed just now
 		list, err = listSnapshots(d.opt.FS, d.dir.SnapDir())
@@ -56,8 +56,8 @@ func (d *Disk) timestampAtOrAfter(z, base zxid.Zxid) int64 {
 	return 0
 }
 
-// ReadSnapshot returns a piece of a snapshot's file, and the size of that file.
-func (d *Disk) ReadSnapshot(z zxid.Zxid, offset, maxBytes int64) (piece []byte, size int64, err error) {
+// ReadSnapshotChunk returns a piece of a snapshot's file, and the size of that file.
+func (d *Disk) ReadSnapshotChunk(z zxid.Zxid, offset, maxBytes int64) (piece []byte, size int64, err error) {
 	raw, err := snapshot.OpenRaw(d.opt.FS, d.dir.SnapDir(), snapshot.Name(z))
 	if err != nil {
 		return nil, 0, err

@@ -110,11 +110,11 @@ func (model *diskModel) receive(n int) (*replica.State, error) {
 	if err := donor.snapshot(); err != nil {
 		return nil, err
 	}
-	z, raw, err := donor.disk.OpenSnapshot()
+	z, raw, err := donor.disk.OpenNewestSnapshot()
 	if err != nil {
 		return nil, err
 	}
-	r, err := model.disk.ReceiveSnapshot(z, raw.Size)
+	r, err := model.disk.NewSnapshotReceiver(z, raw.Size)
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +227,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 			t.Fatalf("cut at %d: %v", at, err)
 		}
 		for _, again := range []int{1 + rng.IntN(25), 0} {
-			mem = mem.Crash(rng)
+			mem = mem.CloneAfterPowerCut(rng)
 			d, state, rec, _, err := Open(options(cutAfter(mem, again)))
 			if err == nil {
 				err = model.check(state, &rec)

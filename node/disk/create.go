@@ -27,7 +27,7 @@ func Create(o Options, b *InitialContent) error {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	fill := func(d *datadir.Dir) error {
-		if _, err := WriteState(o.FS, d.SnapDir(), b.State); err != nil {
+		if _, err := WriteStateSnapshot(o.FS, d.SnapDir(), b.State); err != nil {
 			return fmt.Errorf("the first snapshot: %w", err)
 		}
 		l, _, err := wal.Open(o.FS, wal.Options{

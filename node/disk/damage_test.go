@@ -50,7 +50,7 @@ func TestReceivedSnapshotHidesNoOtherDamage(t *testing.T) {
 	model, fsys := withSnapshots(t)
 	truncateFiles(t, fsys, 0, filesOf(t, fsys, "/data/log/log.")[0])
 	require.NoError(t, fsys.Remove("/data/identity"))
-	model.disk.checkForTruncatedFiles()
+	model.disk.recordTruncatedFiles()
 	require.Error(t, model.disk.Damage().Err)
 
 	require.NoError(t, model.install(5))
@@ -68,7 +68,7 @@ func TestTruncationHidesNoOtherDamage(t *testing.T) {
 	files := filesOf(t, fsys, segments)
 	truncateFiles(t, fsys, 0, files[len(files)-2])
 	require.NoError(t, fsys.Remove("/data/identity"))
-	model.disk.checkForTruncatedFiles()
+	model.disk.recordTruncatedFiles()
 	require.Error(t, model.disk.Damage().Err)
 
 	require.NoError(t, model.truncate(uncommitted))

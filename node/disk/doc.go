@@ -9,8 +9,8 @@
 //
 // Only these functions remove, cut or replace a log or a snapshot, and each says why nothing is lost (rule destroy-nothing-unread):
 //
-//	disk      removeSkippedFiles, repairLog, emptyLog, removeDamaged, purgeOldSnapshots, removeUninstalledSnapshots, oldestPurge.Finish
-//	wal       Repair, adoptSpareSegments, DropDamaged, TruncateAfter, ResetTo, TrimThrough, RecreateActiveSegment,
+//	disk      quarantineOrDropSkippedFiles, repairLog, emptyLog, removeDamagedSnapshotsBefore, purgeOldSnapshots, removeUninstalledSnapshots, oldestPurge.Finish
+//	wal       Repair, adoptSpareSegments, DropSegmentsThroughDamage, TruncateAfter, ResetTo, TrimThrough, RecreateActiveSegment,
 //	          RemoveSpareSegment, and their steps installSegment and removeOrRecycle
 //	snapshot  Retain, RemoveTemporary, install, and a Writer or Receiver that gives up its temporary file
 //	datadir   removeLeftovers, Discard

@@ -40,16 +40,16 @@ type shared struct {
 // fsync. Every other operation that changes the end of the log gets an fsync of its own. After each fsync, Persist calls
 // the function 'report' with the last operation that has become durable.
 //
-// If IsRetryable reports true for the error, nothing was lost, and the caller may execute the remaining operations later.
+// If IsResourceShortage reports true for the error, nothing was lost, and the caller may execute the remaining operations later.
 func (d *Disk) Persist(ops []zab.PersistOp, report func(op *zab.PersistOp)) (done int, err error) {
-	if err := d.ensureLogFile(); err != nil {
+	if err := d.repairActiveSegmentIfLost(); err != nil {
 		return 0, err
 	}
 	for i := 0; i < len(ops); i++ {
 		begin, op := i, &ops[i]
 		switch op.Kind {
 		case zab.PersistAppend:
-			i, err = d.append(ops, i)
+			i, err = d.appendCoalesced(ops, i)
 			op = &ops[i]
 			if err == nil && i+1 < len(ops) {
 				continue
@@ -63,12 +63,12 @@ func (d *Disk) Persist(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 				err = d.dir.SetAcceptedEpoch(op.Epoch, op.To)
 			}
 		case zab.PersistTruncate:
-			d.rescanForDamage() // this operation can remove the known damage
+			d.rescanIfAlreadyDamaged() // this operation can remove the known damage
 			if err = d.log.Sync(); err == nil {
 				err = d.log.TruncateAfter(op.Zxid)
 			}
 		case zab.PersistInstall:
-			d.rescanForDamage() // this operation can remove the known damage
+			d.rescanIfAlreadyDamaged() // this operation can remove the known damage
 			if err = d.log.Sync(); err == nil {
 				err = d.installSnapshot(op)
 			}
@@ -79,7 +79,7 @@ func (d *Disk) Persist(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 		}
 		// If earlier operations that share this fsync have succeeded, make them durable and report them before the error
 		// is returned.
-		if IsRetryable(err) && begin > done {
+		if IsResourceShortage(err) && begin > done {
 			if e := d.log.Sync(); e != nil {
 				return done, e
 			}
@@ -98,25 +98,25 @@ func (d *Disk) Persist(ops []zab.PersistOp, report func(op *zab.PersistOp)) (don
 	return done, nil
 }
 
-// IsRetryable reports whether disk work failed only for lack of a resource: file descriptors, memory or disk space. Such work can
+// IsResourceShortage reports whether disk work failed only for lack of a resource: file descriptors, memory or disk space. Such work can
 // be retried.
-func IsRetryable(err error) bool {
-	return vfs.IsExhausted(err) && !errors.Is(err, wal.ErrFailed) && !errors.Is(err, datadir.ErrFailed)
+func IsResourceShortage(err error) bool {
+	return vfs.IsOutOfResources(err) && !errors.Is(err, wal.ErrFailed) && !errors.Is(err, datadir.ErrFailed)
 }
 
 // appendBytes is the size up to which consecutive appends are combined into one write.
 const appendBytes = 256 << 10
 
-// append uses a single write for the records of ops[i] and of the appends that directly follow it. It stops adding
+// appendCoalesced uses a single write for the records of ops[i] and of the appends that directly follow it. It stops adding
 // appends once it has appendBytes. It returns the index of the last operation that it has included.
-func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
+func (d *Disk) appendCoalesced(ops []zab.PersistOp, i int) (int, error) {
 	d.batch = append(d.batch[:0], ops[i].Records...)
 	bytes := rawBytes(ops[i].Records)
 	for ; i+1 < len(ops) && ops[i+1].Kind == zab.PersistAppend && bytes < appendBytes; i++ {
 		d.batch = append(d.batch, ops[i+1].Records...)
 		bytes += rawBytes(ops[i+1].Records)
 	}
-	if err := d.checkAndRecordFormats(d.batch); err != nil {
+	if err := d.upgradeDirFormatIfNeeded(d.batch); err != nil {
 		return i, err
 	}
 	d.log.SetCommitted(ops[i].Committed)
@@ -126,7 +126,7 @@ func (d *Disk) append(ops []zab.PersistOp, i int) (int, error) {
 	}
 	err := write(d.batch)
 	if err == nil {
-		d.noteLogged(len(d.batch), bytes)
+		d.addToLogCounts(len(d.batch), bytes)
 	}
 	clear(d.batch) // the records would keep their buffers alive
 	return i, err
@@ -138,7 +138,7 @@ type LogCounts struct{ Records, Bytes int64 }
 // LogCounts returns the current counts.
 func (d *Disk) LogCounts() LogCounts { return LogCounts{d.records.Load(), d.bytes.Load()} }
 
-func (d *Disk) noteLogged(records int, bytes int64) {
+func (d *Disk) addToLogCounts(records int, bytes int64) {
 	d.records.Add(int64(records))
 	d.bytes.Add(bytes)
 }
@@ -185,7 +185,7 @@ func (d *Disk) installSnapshot(op *zab.PersistOp) error {
 		return err
 	}
 	if received.Tree.Format3() {
-		if err := d.dir.UseFormat3(); err != nil {
+		if err := d.dir.UpgradeToFormat3(); err != nil {
 			return err
 		}
 	}
@@ -195,9 +195,9 @@ func (d *Disk) installSnapshot(op *zab.PersistOp) error {
 	if err := d.emptyLog(received); err != nil {
 		return err
 	}
-	d.reportSnapshotSize(op.Zxid, received.Tree.Bytes())
-	d.noteSnapshot(op.Zxid)
-	d.tryRemoveSurplus()
+	d.updateGaugeSnapshotSize(op.Zxid, received.Tree.Bytes())
+	d.registerVerifiedSnapshot(op.Zxid)
+	d.tryPurgeOldSnapshots()
 	return nil
 }
 
@@ -271,11 +271,11 @@ func (d *Disk) PurgeIfRequested() (base zxid.Zxid, trimmed bool, err error) {
 	if err := d.verifyDirOwnership(); err != nil {
 		return 0, false, err
 	}
-	d.rescanForDamage()
-	d.tryRemoveSurplus()
+	d.rescanIfAlreadyDamaged()
+	d.tryPurgeOldSnapshots()
 	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	if err == nil && len(list) >= d.opt.SnapshotsKept && d.Damage().SnapshotFrom == 0 {
-		err = d.log.TrimThrough(min(list[len(list)-1].Zxid, d.currentSnapshot()))
+		err = d.log.TrimThrough(min(list[len(list)-1].Zxid, d.newestSnapshotEvenIfDamaged()))
 	}
 	err = errors.Join(err, d.repairFiles())
 	base, _ = d.log.Base()

@@ -102,7 +102,7 @@ func TestOutOfResourcesMidway(t *testing.T) {
 	reported := uint64(0)
 	report := func(o *zab.PersistOp) { reported = o.Seq }
 	done, err := model.disk.Persist(ops, report)
-	if !IsRetryable(err) || done != 1 || reported != 2 {
+	if !IsResourceShortage(err) || done != 1 || reported != 2 {
 		t.Fatalf("%d operations are done, reported up to %d: %v; want 1, up to 2, and no descriptor", done, reported, err)
 	}
 	exhausted = false

@@ -28,19 +28,19 @@ type LogEnd struct {
 	base, committed zxid.Zxid
 }
 
-// ReadLogEnd reads the whole log in logDir, and checks it as a starting server would if the log belonged to the data
+// InspectLog reads the whole log in logDir, and checks it as a starting server would if the log belonged to the data
 // directory that the argument 'data' names (rule one-reader).
-func ReadLogEnd(fsys vfs.FS, data, logDir string) LogEnd {
+func InspectLog(fsys vfs.FS, data, logDir string) LogEnd {
 	end := LogEnd{fs: fsys, dir: logDir}
 	d := newDisk(Options{FS: fsys, Dir: data})
 	d.readOnly = true
 	d.headersOnly = true
 	d.logDir = logDir
 	if d.dir, end.Err = datadir.Inspect(fsys, data); end.Err == nil {
-		_, end.Err = d.load(new(RecoveryInfo))
+		_, end.Err = d.loadSnapshotAndScanLog(new(RecoveryInfo))
 	}
 	if d.log == nil {
-		end.Last, _ = wal.Find(fsys, logDir, math.MaxUint64, nil) // Err has the reason if this fails too
+		end.Last, _ = wal.LastPositionThrough(fsys, logDir, math.MaxUint64, nil) // Err has the reason if this fails too
 		end.base = end.Last.Zxid
 		return end
 	}
@@ -60,16 +60,16 @@ func (e LogEnd) Contradicts(other LogEnd) bool {
 	if e.Last.Zxid < other.base {
 		return false
 	}
-	shared, err := wal.Find(other.fs, other.dir, e.Last.Zxid, nil)
+	shared, err := wal.LastPositionThrough(other.fs, other.dir, e.Last.Zxid, nil)
 	if err != nil || shared == e.Last {
 		return false
 	}
 	return shared.Zxid == e.Last.Zxid || shared.Zxid < e.committed
 }
 
-// LooksComplete reports whether a log fits the newest snapshot and the last stop of its data directory. It reads at most two segments.
-// If it returns false, ask ReadLogEnd.
-func LooksComplete(fsys vfs.FS, dir *datadir.Dir) bool {
+// LogLooksComplete reports whether a log fits the newest snapshot and the last stop of its data directory. It reads at most two segments.
+// If it returns false, ask InspectLog.
+func LogLooksComplete(fsys vfs.FS, dir *datadir.Dir) bool {
 	bases, logErr := wal.SegmentBaseZxids(fsys, dir.LogDir())
 	snapshots, err := listSnapshots(fsys, dir.SnapDir())
 	if cmp.Or(logErr, err) != nil || len(bases) == 0 {
@@ -91,44 +91,44 @@ func LooksComplete(fsys vfs.FS, dir *datadir.Dir) bool {
 	if len(snapshots) == 0 {
 		return bases[0] == 0
 	}
-	s, err := readHeader(fsys, dir.SnapDir(), snapshots[0].Name)
+	s, err := readStateWithoutTree(fsys, dir.SnapDir(), snapshots[0].Name)
 	if err != nil {
 		return false
 	}
 	want := wal.Position{Zxid: s.Zxid, Chain: s.Chain}
-	if has, _ := l.Has(want); has {
+	if has, _ := l.HasPosition(want); has {
 		return true
 	}
-	got, err := wal.Find(fsys, dir.LogDir(), s.Zxid, nil)
+	got, err := wal.LastPositionThrough(fsys, dir.LogDir(), s.Zxid, nil)
 	return err == nil && got == want
 }
 
-// readHeader is ReadState without the tree.
-func readHeader(fsys vfs.FS, dir, name string) (*replica.State, error) {
+// readStateWithoutTree is ReadSnapshotState without the tree.
+func readStateWithoutTree(fsys vfs.FS, dir, name string) (*replica.State, error) {
 	r, err := snapshot.Open(fsys, dir, name)
 	if err != nil {
 		return nil, err
 	}
-	return stateOf(r.Header(), nil), r.Close()
+	return stateFromHeader(r.Header(), nil), r.Close()
 }
 
 // DescribeLastWrite describes the last record up to z in a log, for a message.
 func DescribeLastWrite(fsys vfs.FS, logDir string, z zxid.Zxid) string {
-	last, ms, err := findWrite(fsys, logDir, z)
+	last, ms, err := lastZxidAndTimeUpTo(fsys, logDir, z)
 	if err != nil {
 		return fmt.Sprintf("an unreadable record (%v)", err)
 	}
-	return describeWrite(last, ms)
+	return formatZxidWithTime(last, ms)
 }
 
-// findWrite returns the last record up to z in a log, and the time of the last transaction up to that record. The time
+// lastZxidAndTimeUpTo returns the last record up to z in a log, and the time of the last transaction up to that record. The time
 // is 0 if the record's segment has no such transaction.
-func findWrite(fsys vfs.FS, logDir string, z zxid.Zxid) (last zxid.Zxid, ms int64, err error) {
-	found, err := wal.Find(fsys, logDir, z, func(r record.Record) { ms = cmp.Or(timestampMs(r), ms) })
+func lastZxidAndTimeUpTo(fsys vfs.FS, logDir string, z zxid.Zxid) (last zxid.Zxid, ms int64, err error) {
+	found, err := wal.LastPositionThrough(fsys, logDir, z, func(r record.Record) { ms = cmp.Or(timestampMs(r), ms) })
 	return found.Zxid, ms, err
 }
 
-func describeWrite(z zxid.Zxid, ms int64) string {
+func formatZxidWithTime(z zxid.Zxid, ms int64) string {
 	if ms == 0 {
 		return fmt.Sprintf("transaction %s", z)
 	}

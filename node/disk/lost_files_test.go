@@ -50,7 +50,7 @@ func withSnapshots(t *testing.T) (*diskModel, *vfs.Memory) {
 // expectReopens checks that the directory has everything that the server has acknowledged.
 func (model *diskModel) expectReopens(t *testing.T, fsys *vfs.Memory) {
 	t.Helper()
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	_, _, rec, _, err := Open(options(fsys))
 	require.NoError(t, err)
 	if rec.Last != model.reportedDurable {
@@ -147,7 +147,7 @@ func TestStopNoticesFilesThatWereCutShort(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			model, fsys := withSnapshots(t)
 			corrupt(fsys, filesOf(t, fsys, segments))
-			needsSnapshot, err := model.disk.PrepareStop()
+			needsSnapshot, err := model.disk.RepairBeforeStop()
 			require.NoError(t, err)
 			if needsSnapshot {
 				require.NoError(t, model.snapshot())
@@ -174,7 +174,7 @@ func TestRepairLooksForMoreDamage(t *testing.T) {
 			model, fsys := withSnapshots(t)
 			require.NoError(t, fsys.Remove(model.disk.NewestSnapshotFile()))
 			require.NoError(t, fsys.Remove(second))
-			model.disk.ScrubSnapshot(model.disk.NewestSnapshot()).Step()
+			model.disk.ScrubSnapshot(model.disk.NewestSnapshotIfIntact()).Step()
 			model.repair(t)
 			model.expectReopens(t, fsys)
 		})
@@ -211,7 +211,7 @@ func TestLogIsKeptWhileSnapshotsAreDamaged(t *testing.T) {
 		written = append(written, snapshot.Name(model.state.Zxid))
 	}
 	for _, name := range written {
-		require.NoError(t, fsys.Corrupt("/data/snap/"+name, 400))
+		require.NoError(t, fsys.FlipBit("/data/snap/"+name, 400))
 	}
 	for scrub, done := model.disk.ScrubAll(), false; !done; {
 		_, done = scrub.Step()

@@ -100,15 +100,15 @@ type readerFile struct {
 
 func (f *readerFile) ReadAt(p []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(p, at)
-	return n, f.explain(err)
+	return n, f.translateClosedError(err)
 }
 
 func (f *readerFile) Size() (int64, error) {
 	size, err := f.File.Size()
-	return size, f.explain(err)
+	return size, f.translateClosedError(err)
 }
 
-func (f *readerFile) explain(err error) error {
+func (f *readerFile) translateClosedError(err error) error {
 	if err != nil && f.closed.Load() {
 		return errSpaceNeeded
 	}

@@ -25,7 +25,7 @@ func TestAScrubLetsGoOfARemovedSnapshot(t *testing.T) {
 	model, fsys := withThreeSnapshots(t)
 	size, err := fsys.Stat(model.disk.NewestSnapshotFile())
 	require.NoError(t, err)
-	scrub := model.disk.ScrubSnapshot(model.disk.NewestSnapshot())
+	scrub := model.disk.ScrubSnapshot(model.disk.NewestSnapshotIfIntact())
 	scrub.Step()
 	model.replaceNewestSnapshot(t)
 	before := fsys.UsedBytes()
@@ -41,7 +41,7 @@ func TestAScrubThatLostItsFileDoesNotBlameANewOneOfThatName(t *testing.T) {
 	name := model.disk.NewestSnapshotFile()
 	content, err := vfs.ReadFile(fsys, name, 1<<20)
 	require.NoError(t, err)
-	check := model.disk.newSnapshotCheck(model.disk.NewestSnapshot())
+	check := model.disk.newSnapshotCheck(model.disk.NewestSnapshotIfIntact())
 	require.NoError(t, check.begin()) // one step would read all of so small a file
 	require.NoError(t, fsys.Remove(name))
 	require.True(t, model.disk.readers.closeOneUnlinked())
@@ -54,10 +54,10 @@ func TestAScrubThatLostItsFileDoesNotBlameANewOneOfThatName(t *testing.T) {
 
 func TestATransferKeepsARemovedSnapshotUntilItsSpaceIsNeeded(t *testing.T) {
 	model, fsys := withThreeSnapshots(t)
-	_, file, err := model.disk.OpenSnapshot()
+	_, file, err := model.disk.OpenNewestSnapshot()
 	require.NoError(t, err)
 	model.replaceNewestSnapshot(t)
-	_, newest, err := model.disk.OpenSnapshot()
+	_, newest, err := model.disk.OpenNewestSnapshot()
 	require.NoError(t, err)
 	_, err = file.ReadAt(make([]byte, file.Size), 0)
 	require.NoError(t, err)
@@ -80,9 +80,9 @@ func TestARemovedSnapshotThatIsOpenDoesNotLowerTheLimit(t *testing.T) {
 		for range 3 { // the gauge takes a median
 			model.disk.MeasureFreeSpace()
 		}
-		return model.disk.SpaceGauge().TreeBytesMax()
+		return model.disk.SpaceGauge().EnforcedTreeLimitBytes()
 	}
-	_, file, err := model.disk.OpenSnapshot()
+	_, file, err := model.disk.OpenNewestSnapshot()
 	require.NoError(t, err)
 	model.replaceNewestSnapshot(t)
 	whileOpen := limit()
@@ -94,12 +94,12 @@ func TestARemovalNeedsAWholeReadingOfItsFallback(t *testing.T) {
 	for name, interfere := range map[string]func(*diskModel, *vfs.Memory) (wholeReading bool){
 		"the reading was abandoned": func(*diskModel, *vfs.Memory) bool { return false },
 		"another snapshot has become the fallback": func(model *diskModel, _ *vfs.Memory) bool {
-			_, _, err := model.disk.FreeSpace()
+			_, _, err := model.disk.PurgeOldest()
 			require.NoError(t, err)
 			return true
 		},
 		"a scrub has found damage": func(model *diskModel, fsys *vfs.Memory) bool {
-			require.NoError(t, fsys.Corrupt(model.disk.NewestSnapshotFile(), 600))
+			require.NoError(t, fsys.FlipBit(model.disk.NewestSnapshotFile(), 600))
 			scrub := model.disk.ScrubAll()
 			for done := false; !done; {
 				_, done = scrub.Step()

@@ -14,9 +14,9 @@ import (
 // Nothing is lost: a later snapshot that the log continues was read from the disk just before, and the log after that snapshot
 // stays (rule keep-good-snapshots). While damage is known, the oldest files may be the only good ones, so they stay too.
 
-// FreeSpace does all steps of BeginPurgeOfOldest's result at once, and reports whether it has removed anything. It also returns the zxid
+// PurgeOldest does all steps of BeginPurgeOfOldest's result at once, and reports whether it has removed anything. It also returns the zxid
 // after which the log now begins. Only the writer may call it, and only after an allocation has failed for lack of space.
-func (d *Disk) FreeSpace() (base zxid.Zxid, removed bool, err error) {
+func (d *Disk) PurgeOldest() (base zxid.Zxid, removed bool, err error) {
 	r, err := d.BeginPurgeOfOldest()
 	if r == nil {
 		return 0, false, err
@@ -31,17 +31,17 @@ func (d *Disk) FreeSpace() (base zxid.Zxid, removed bool, err error) {
 // must keep all that it has. Only the writer may call it, and only if the disk lacks space.
 func (d *Disk) BeginPurgeOfOldest() (diskspace.Purge, error) {
 	d.gauge.NoteDiskFull()
-	if !d.mayRemoveOutdated() {
+	if !d.mayPurgeOldest() {
 		return nil, nil
 	}
-	oldest, err := d.oldestFiles()
+	oldest, err := d.oldestPurgeableFiles()
 	if oldest == nil {
 		return nil, err
 	}
 	return &oldestPurge{d: d, fallback: d.newSnapshotCheck(oldest.fallback)}, nil
 }
 
-func (d *Disk) mayRemoveOutdated() bool { return d.gauge.ProtectionEnabled() && d.Damage().Err == nil }
+func (d *Disk) mayPurgeOldest() bool { return d.gauge.ProtectionEnabled() && d.Damage().Err == nil }
 
 // oldestPurge implements diskspace.Purge.
 type oldestPurge struct {
@@ -61,14 +61,14 @@ func (r *oldestPurge) Finish() (base zxid.Zxid, removed bool, err error) {
 	d.retention.Lock()
 	defer d.retention.Unlock()
 	// Snapshots may have come and gone during the reading.
-	oldest, err := d.oldestFiles()
+	oldest, err := d.oldestPurgeableFiles()
 	if oldest == nil || oldest.fallback != r.fallback.zxid {
 		return 0, false, err
 	}
 	if !r.fallback.passed {
 		return 0, false, r.fallback.err
 	}
-	if err := d.verifyDirOwnership(); err != nil || !d.mayRemoveOutdated() { // a scrub may have found damage in the meantime
+	if err := d.verifyDirOwnership(); err != nil || !d.mayPurgeOldest() { // a scrub may have found damage in the meantime
 		return 0, false, err
 	}
 	if oldest.snapshot != "" {
@@ -91,9 +91,9 @@ type oldestFiles struct {
 	fallback   zxid.Zxid // the oldest snapshot that stays, and from which the server can start
 }
 
-// oldestFiles returns the oldest files; nil if the server needs all that it has.
-func (d *Disk) oldestFiles() (*oldestFiles, error) {
-	current := d.currentSnapshot()
+// oldestPurgeableFiles returns the oldest files; nil if the server needs all that it has.
+func (d *Disk) oldestPurgeableFiles() (*oldestFiles, error) {
+	current := d.newestSnapshotEvenIfDamaged()
 	list, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	// A later snapshot that was received might never get installed, so it replaces nothing.
 	list = slices.DeleteFunc(list, func(s snapshot.Info) bool { return s.Zxid > current })

@@ -50,7 +50,7 @@ func withDivergedLog(t *testing.T) (*diskModel, *vfs.Memory) {
 func TestSnapshotWaitsForTruncation(t *testing.T) {
 	model, _ := withDivergedLog(t)
 	require.NoError(t, model.snapshot())
-	if z := model.disk.NewestSnapshot(); z != 0 {
+	if z := model.disk.NewestSnapshotIfIntact(); z != 0 {
 		t.Errorf("there is a snapshot of %s, although the log lacks that record", z)
 	}
 }
@@ -58,7 +58,7 @@ func TestSnapshotWaitsForTruncation(t *testing.T) {
 // Rule install-all-or-nothing: a leader's snapshot is on disk before the log is emptied for it.
 func TestSnapshotReplacesAnotherBranch(t *testing.T) {
 	model, fsys := withDivergedLog(t)
-	_, err := WriteState(fsys, "/data/snap", model.state)
+	_, err := WriteStateSnapshot(fsys, "/data/snap", model.state)
 	require.NoError(t, err)
 	content, err := Read(fsys, "/data", false)
 	require.NoError(t, err)
@@ -73,10 +73,10 @@ func TestSnapshotReplacesAnotherBranch(t *testing.T) {
 func TestSnapshotKeepsRecordsOfThePromisedEpoch(t *testing.T) {
 	model, fsys := withDivergedLog(t)
 	orphan := record.View(record.Append(nil, model.disk.log.LastChainHash(), zxid.New(3, 0), record.Epoch, nil))
-	_, err := WriteState(fsys, "/data/snap", model.state)
+	_, err := WriteStateSnapshot(fsys, "/data/snap", model.state)
 	require.NoError(t, err)
 	require.NoError(t, model.appendRecord(orphan))
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	if _, _, rec, _, err := Open(options(fsys)); err == nil {
 		t.Errorf("the server starts with %s, although its log has reached %s", rec.Last, orphan.Zxid)
 	}
@@ -117,7 +117,7 @@ func TestPendingMembersStayPending(t *testing.T) {
 	next := zab.Configuration{Cluster: cluster, Members: []zab.Member{{ID: 2, Voter: true, Incarnation: zab.Incarnation{2}}}}
 	change := record.Append(nil, model.records[9].Chain, zxid.New(1, 10), record.Config, zab.AppendConfiguration(nil, &next))
 	require.NoError(t, model.appendRecord(record.View(change)))
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	_, _, rec, _, err := Open(options(fsys))
 	require.NoError(t, err)
 	if want := zxid.New(1, 0); rec.CommittedAt != want {
@@ -146,7 +146,7 @@ func TestStartAfterACrashNoticesALostLog(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, model.write(10))
 			require.NoError(t, leave(model))
-			fsys.Kill()
+			fsys.SimulateProcessDeath()
 			for _, file := range filesOf(t, fsys, segments) {
 				require.NoError(t, fsys.Remove(file))
 			}
@@ -158,7 +158,7 @@ func TestStartAfterACrashNoticesALostLog(t *testing.T) {
 
 func TestStartNoticesLostSnapshots(t *testing.T) {
 	_, fsys := withSnapshots(t)
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	for _, file := range filesOf(t, fsys, snapshots) {
 		require.NoError(t, fsys.Remove(file))
 	}
@@ -171,7 +171,7 @@ func TestStartNoticesLostSnapshots(t *testing.T) {
 // A server that took it for damage would go back to an older snapshot, and delete the good one later.
 func TestSnapshotThatCannotBeOpenedIsNotDamaged(t *testing.T) {
 	_, fsys := withSnapshots(t)
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	newest := filesOf(t, fsys, snapshots)[1]
 	_, _, _, _, err := Open(options(vfs.Faulty{Base: fsys, Hook: func(op vfs.Op, name string) error {
 		if op.OpensFile() && name == newest {
@@ -187,7 +187,7 @@ func TestSnapshotBeyondTheLogOfItsEpoch(t *testing.T) {
 	model, fsys := withTenRecords(t)
 	model.records = append(model.records, model.next())
 	model.apply()
-	_, err := WriteState(fsys, "/data/snap", model.state)
+	_, err := WriteStateSnapshot(fsys, "/data/snap", model.state)
 	require.NoError(t, err)
 	model.reportedDurable = model.state.Zxid
 	model.expectReopens(t, fsys)
@@ -203,7 +203,7 @@ func TestOnlyCommittedRecordsAreApplied(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, content.Zxid)
 	}
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	_, state, rec, _, err := Open(options(fsys))
 	require.NoError(t, err)
 	require.Equal(t, zxid.New(1, 9), state.Zxid)
@@ -215,7 +215,7 @@ func TestTransactionOfALaterVersionStopsAStart(t *testing.T) {
 	model, fsys := withTenRecords(t)
 	later := record.Append(nil, model.records[9].Chain, zxid.New(1, 10), record.Transaction, []byte{200})
 	require.NoError(t, model.disk.log.Append([]record.Record{record.View(later)}))
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	_, _, _, _, err := Open(options(fsys))
 	require.True(t, formats.IsUnknown(err), "%v", err)
 	_, err = Read(fsys, "/data", false)
@@ -226,11 +226,11 @@ func TestTransactionOfALaterVersionStopsAStart(t *testing.T) {
 func TestTornRecordsAreCounted(t *testing.T) {
 	model, fsys := withTenRecords(t)
 	require.NoError(t, model.write(3))
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	files := filesOf(t, fsys, segments)
 	b, err := vfs.ReadFile(fsys, files[len(files)-1], 1<<20)
 	require.NoError(t, err)
-	require.NoError(t, fsys.Corrupt(files[len(files)-1], int64(len(bytes.TrimRight(b, "\x00"))-1)))
+	require.NoError(t, fsys.FlipBit(files[len(files)-1], int64(len(bytes.TrimRight(b, "\x00"))-1)))
 	d, _, _, _, err := Open(options(fsys))
 	require.NoError(t, err)
 	require.EqualValues(t, 3, d.TornRecords())

@@ -17,7 +17,9 @@ import (
 // purgeOldSnapshots removes the snapshots beyond Options.SnapshotsKept, whether this server has written or received them.
 // It always keeps the newest snapshot that the log continues, because a later snapshot that was received might never
 // get installed.
-func (d *Disk) purgeOldSnapshots() error { return d.purgeSnapshotsBefore(d.currentSnapshot()) }
+func (d *Disk) purgeOldSnapshots() error {
+	return d.purgeSnapshotsBefore(d.newestSnapshotEvenIfDamaged())
+}
 
 func (d *Disk) purgeSnapshotsBefore(neededFrom zxid.Zxid) error {
 	d.retention.Lock()
@@ -38,45 +40,45 @@ func (d *Disk) purgeSnapshotsBefore(neededFrom zxid.Zxid) error {
 		z, _ := snapshot.ParseName(name)
 		return z < base || d.isVerified(name) // a start cannot use a snapshot that ends before the log begins
 	}
-	_, err = snapshot.Retain(d.opt.FS, d.dir.SnapDir(), max(d.opt.SnapshotsKept, needed), needsNoCheck)
+	_, err = snapshot.PurgeKeepingNewestIntact(d.opt.FS, d.dir.SnapDir(), max(d.opt.SnapshotsKept, needed), needsNoCheck)
 	return err
 }
 
-// tryRemoveSurplus calls purgeOldSnapshots and ignores its error, because the caller's work may succeed anyway. If the error
+// tryPurgeOldSnapshots calls purgeOldSnapshots and ignores its error, because the caller's work may succeed anyway. If the error
 // persists, the next snapshot reports it when it completes.
-func (d *Disk) tryRemoveSurplus() { _ = d.purgeOldSnapshots() }
+func (d *Disk) tryPurgeOldSnapshots() { _ = d.purgeOldSnapshots() }
 
 // errSpaceFreed says that a start failed for lack of disk space, and is worth another attempt because some space has
 // been freed.
 var errSpaceFreed = errors.New("old files were removed")
 
-// freeSpaceForStart removes surplus snapshots, and reports whether it has removed any. It keeps every snapshot that the
+// purgeSnapshotsBeforeLogBase removes surplus snapshots, and reports whether it has removed any. It keeps every snapshot that the
 // log continues, because the server may have been started without its settings, and so with the wrong SnapshotsKept.
-func (d *Disk) freeSpaceForStart() bool {
+func (d *Disk) purgeSnapshotsBeforeLogBase() bool {
 	before, _ := listSnapshots(d.opt.FS, d.dir.SnapDir()) // after an error, nothing counts as removed
 	base, _ := d.log.Base()
-	if err := d.purgeSnapshotsBefore(min(base, d.currentSnapshot())); err != nil {
+	if err := d.purgeSnapshotsBefore(min(base, d.newestSnapshotEvenIfDamaged())); err != nil {
 		return false
 	}
 	after, err := listSnapshots(d.opt.FS, d.dir.SnapDir())
 	return err == nil && len(after) < len(before)
 }
 
-// removeOldFilesForStart removes old files if a start has failed for lack of space, and then returns errSpaceFreed. Otherwise it
+// freeSpaceIfStartHitFullDisk removes old files if a start has failed for lack of space, and then returns errSpaceFreed. Otherwise it
 // returns the start's own error, which may be nil.
-func (d *Disk) removeOldFilesForStart(cause error, found *RecoveryInfo) error {
+func (d *Disk) freeSpaceIfStartHitFullDisk(cause error, found *RecoveryInfo) error {
 	// Do not free space if files were just set aside, because the older snapshots may belong with those files.
 	if !vfs.IsDiskFull(cause) || found.Unused != "" {
 		return cause
 	}
-	if d.freeSpaceForStart() {
+	if d.purgeSnapshotsBeforeLogBase() {
 		return errSpaceFreed
 	}
-	if !IsRetryable(cause) {
+	if !IsResourceShortage(cause) {
 		return cause // an fsync has failed, so the files may not be what they seem
 	}
 	d.MeasureFreeSpace()
-	_, removed, err := d.FreeSpace()
+	_, removed, err := d.PurgeOldest()
 	if !removed {
 		return errors.Join(cause, err)
 	}
@@ -89,18 +91,18 @@ func (d *Disk) removeOldFilesForStart(cause error, found *RecoveryInfo) error {
 // next start uses the snapshot if the remaining log is not enough.
 func (d *Disk) emptyLog(s *replica.State) error {
 	err := d.log.ResetTo(s.Zxid, s.Chain)
-	if !IsRetryable(err) || !vfs.IsDiskFull(err) {
+	if !IsResourceShortage(err) || !vfs.IsDiskFull(err) {
 		return err
 	}
-	d.tryRemoveSurplus()
+	d.tryPurgeOldSnapshots()
 	if err := d.log.TrimThrough(s.Zxid); err != nil && !errors.Is(err, vfs.ErrInUse) {
 		return err
 	}
 	return d.log.ResetTo(s.Zxid, s.Chain)
 }
 
-// currentSnapshot returns the newest snapshot that the log continues, even if it is damaged; 0 for none.
-func (d *Disk) currentSnapshot() zxid.Zxid {
+// newestSnapshotEvenIfDamaged returns the newest snapshot that the log continues, even if it is damaged; 0 for none.
+func (d *Disk) newestSnapshotEvenIfDamaged() zxid.Zxid {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.newest
@@ -132,7 +134,7 @@ func (d *Disk) removeUninstalledSnapshots() error {
 	d.mu.Lock()
 	received := slices.Clone(d.uninstalled)
 	d.mu.Unlock()
-	received = slices.DeleteFunc(received, func(z zxid.Zxid) bool { return !d.supersedesLog(z) })
+	received = slices.DeleteFunc(received, func(z zxid.Zxid) bool { return !d.snapshotSupersedesLog(z) })
 	if len(received) == 0 || !d.canStartFromLog() || d.verifyDirOwnership() != nil {
 		return nil
 	}
@@ -147,8 +149,10 @@ func (d *Disk) removeUninstalledSnapshots() error {
 // canStartFromLog reports whether the log and the snapshot that it continues are enough for the next start.
 func (d *Disk) canStartFromLog() bool {
 	base, _ := d.log.Base()
-	return d.Damage().Err == nil && base <= d.currentSnapshot() && !d.snapshotInstallHasBegun()
+	return d.Damage().Err == nil && base <= d.newestSnapshotEvenIfDamaged() && !d.snapshotInstallHasBegun()
 }
 
 // snapshotInstallHasBegun reports whether the directory has recorded a configuration that only a received snapshot contains.
-func (d *Disk) snapshotInstallHasBegun() bool { return !d.log.ContinuesFrom(d.dir.Meta().Config) }
+func (d *Disk) snapshotInstallHasBegun() bool {
+	return !d.log.ContainsOrStartsAfter(d.dir.Meta().Config)
+}

@@ -67,7 +67,7 @@ func TestLowerSettingFreesAFullDisk(t *testing.T) {
 func TestStopRemovesUninstalledSnapshots(t *testing.T) {
 	for _, server := range []func(*testing.T) (*diskModel, *vfs.Memory){emptyServer, withTenRecords, withSnapshots} {
 		model, fsys := server(t)
-		own := model.disk.NewestSnapshot()
+		own := model.disk.NewestSnapshotIfIntact()
 		for range 4 { // more than are kept
 			_, err := model.receive(5)
 			require.NoError(t, err)
@@ -77,7 +77,7 @@ func TestStopRemovesUninstalledSnapshots(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, found.Unused)
 		require.Equal(t, model.reportedDurable, rec.Last)
-		require.Equal(t, own, d.NewestSnapshot())
+		require.Equal(t, own, d.NewestSnapshotIfIntact())
 	}
 }
 
@@ -87,7 +87,7 @@ func TestStopKeepsASnapshotThatReplacesDamagedFiles(t *testing.T) {
 	received, err := model.receive(5)
 	require.NoError(t, err)
 	truncateFiles(t, fsys, 0, own...)
-	_, err = model.disk.PrepareStop()
+	_, err = model.disk.RepairBeforeStop()
 	require.NoError(t, err)
 	require.NoError(t, model.disk.Close(true))
 	model.reportedDurable = received.Zxid
@@ -129,11 +129,11 @@ func TestSnapshotReplacesALogThatHasFilledItsDisk(t *testing.T) {
 		for err == nil {
 			err = model.write(1)
 		}
-		require.True(t, IsRetryable(err), err)
+		require.True(t, IsResourceShortage(err), err)
 
 		changesLeft = cutAt
 		installErr := model.install(5)
-		_, state, rec, _, err := Open(options(fsys.Crash(rand.New(rand.NewPCG(1, uint64(cutAt))))))
+		_, state, rec, _, err := Open(options(fsys.CloneAfterPowerCut(rand.New(rand.NewPCG(1, uint64(cutAt))))))
 		require.NoError(t, err)
 		require.NoError(t, model.check(state, &rec))
 		if installErr == nil {
@@ -151,7 +151,7 @@ func TestKilledServerStartsBesideAPileOfSnapshots(t *testing.T) {
 		require.NoError(t, model.install(5))
 	}
 	require.NoError(t, model.write(1)) // without a seal, the next start must copy this segment
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	for _, spare := range filesOf(t, fsys, "/data/log/spare.") { // a log that has filled its disk has used them up
 		require.NoError(t, fsys.Remove(spare))
 	}
@@ -184,7 +184,7 @@ func TestStopKeepsASnapshotThatItMayNeed(t *testing.T) {
 			require.NoError(t, model.disk.Close(true))
 			d, _, _, _, err := Open(options(fsys))
 			require.NoError(t, err)
-			require.Equal(t, received.Zxid, d.NewestSnapshot())
+			require.Equal(t, received.Zxid, d.NewestSnapshotIfIntact())
 		})
 	}
 }
@@ -204,7 +204,7 @@ func withSurplusSnapshot(t *testing.T) (*diskModel, *vfs.Memory) {
 
 func TestStartOnAFullDiskKeepsTheHistory(t *testing.T) {
 	model, fsys := withSurplusSnapshot(t)
-	require.False(t, model.disk.freeSpaceForStart())
+	require.False(t, model.disk.purgeSnapshotsBeforeLogBase())
 	require.Len(t, filesOf(t, fsys, snapshotFiles), 3)
 }
 
@@ -216,7 +216,7 @@ func TestStartOnAFullDiskKeepsTheSnapshotsOfFilesThatItSetsAside(t *testing.T) {
 		require.NoError(t, model.snapshot())
 	}
 	require.NoError(t, model.write(1))
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	files := filesOf(t, fsys, segments)
 	truncateFiles(t, fsys, 600, files[len(files)-3])
 	for _, spare := range filesOf(t, fsys, "/data/log/spare.") {

@@ -64,8 +64,8 @@ func (l *Loss) Describe(lastAt string) string {
 	return text
 }
 
-// IsNone reports whether every transaction was saved, beyond doubt.
-func (l *Loss) IsNone() bool { return l.Last == l.Saved && !l.Open && l.doubt == "" }
+// NothingLost reports whether every transaction was saved, beyond doubt.
+func (l *Loss) NothingLost() bool { return l.Last == l.Saved && !l.Open && l.doubt == "" }
 
 // DamageError says why a server cannot start with its directory, and what Salvage would lose.
 type DamageError struct {
@@ -84,7 +84,7 @@ var errNoSnapshot = errors.New("no snapshot is readable")
 
 // isDamage reports whether an error of load or of the directory means that files are damaged or missing.
 func isDamage(err error) bool {
-	if vfs.IsExhausted(err) || errors.Is(err, fs.ErrPermission) {
+	if vfs.IsOutOfResources(err) || errors.Is(err, fs.ErrPermission) {
 		return false
 	}
 	for _, kind := range []error{wal.ErrCorrupt, wal.ErrMissing, errNoSnapshot, datadir.ErrIdentityLost, datadir.ErrMetaLost} {
@@ -95,8 +95,8 @@ func isDamage(err error) bool {
 	return false
 }
 
-// withLoss wraps an error in a DamageError, which also says which transactions are lost.
-func withLoss(fsys vfs.FS, dir string, damage error) error {
+// wrapAsDamageError wraps an error in a DamageError, which also says which transactions are lost.
+func wrapAsDamageError(fsys vfs.FS, dir string, damage error) error {
 	_, loss, err := salvage(fsys, dir, damage)
 	if err != nil {
 		return damage // the original error is more useful than the reason why the loss is unknown
@@ -111,7 +111,7 @@ func Salvage(fsys vfs.FS, dir string) (Content, *Loss, error) {
 	if !datadir.IsUsed(fsys, dir) {
 		return salvage(fsys, dir, nil)
 	}
-	c, err := readWithRetry(fsys, dir, false)
+	c, err := readContentWithRetry(fsys, dir, false)
 	if isDamage(err) || errors.Is(err, ErrTwoHistories) {
 		return salvage(fsys, dir, err)
 	}
@@ -188,11 +188,11 @@ func salvageSnapshot(fsys vfs.FS, dir string, loss *Loss) (*replica.State, error
 		return nil, err
 	}
 	for _, info := range list {
-		s, err := ReadState(fsys, dir, info.Name, tree.OneByOne)
+		s, err := ReadSnapshotState(fsys, dir, info.Name, tree.OneByOne)
 		if err == nil {
 			return s, nil
 		}
-		if formats.IsUnknown(err) || vfs.IsExhausted(err) || errors.Is(err, fs.ErrPermission) {
+		if formats.IsUnknown(err) || vfs.IsOutOfResources(err) || errors.Is(err, fs.ErrPermission) {
 			return nil, err
 		}
 		loss.Damage = append(loss.Damage, err)
@@ -208,7 +208,7 @@ func (c *Content) salvageLog(fsys vfs.FS, dir string, loss *Loss) (logEnd zxid.Z
 		loss.noteRecordSeen(r.Zxid, timestampMs(r))
 		continues := r.Zxid.Follows(c.Zxid) && record.NextChain(c.Chain, r.Zxid, r.Kind, r.Body()) == r.Chain
 		if continues || r.Zxid == c.Zxid {
-			return c.add(r)
+			return c.applyIfNewer(r)
 		}
 		return nil
 	})
@@ -218,7 +218,7 @@ func (c *Content) salvageLog(fsys vfs.FS, dir string, loss *Loss) (logEnd zxid.Z
 	} else if err != nil {
 		return 0, err
 	}
-	if last, err := wal.LastRecord(fsys, dir); err == nil { // the newest segment may have no records
+	if last, err := wal.LastReadableZxid(fsys, dir); err == nil { // the newest segment may have no records
 		logEnd = last
 		loss.noteRecordSeen(logEnd, 0)
 	}

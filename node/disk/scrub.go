@@ -49,8 +49,8 @@ func (s *Scrub) Step() (read int64, done bool) {
 func (s *Scrub) begin() {
 	d := s.d
 	s.started = true
-	d.checkDir()
-	newest := d.NewestSnapshot()
+	d.recordDirDamage()
+	newest := d.NewestSnapshotIfIntact()
 	if newest != 0 {
 		s.snapshots = append(s.snapshots, d.newSnapshotCheck(newest)) // even if the file is missing
 	}
@@ -109,7 +109,7 @@ func (c *snapshotCheck) step() (read int64, done bool) {
 		return read, false
 	}
 	c.passed, c.err = err == nil, err
-	c.d.markSnapshotDamaged(c.zxid, err)
+	c.d.noteSnapshotReadError(c.zxid, err)
 	c.close()
 	return read, true
 }

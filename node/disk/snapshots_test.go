@@ -32,18 +32,18 @@ func TestSnapshotWaitsForLog(t *testing.T) {
 			if !s.ImageComplete() {
 				s.CopyNextChunk()
 			}
-			if done, err = s.Write(); done || err != nil {
+			if done, err = s.WriteStep(); done || err != nil {
 				return done
 			}
 		}
 		return false
 	}
-	if write(100) || err != nil || model.disk.NewestSnapshot() != 0 {
-		t.Errorf("there is a snapshot of %s before the log has its records, %v", model.disk.NewestSnapshot(), err)
+	if write(100) || err != nil || model.disk.NewestSnapshotIfIntact() != 0 {
+		t.Errorf("there is a snapshot of %s before the log has its records, %v", model.disk.NewestSnapshotIfIntact(), err)
 	}
 	require.NoError(t, model.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: model.records}, func() {}))
-	if !write(100) || model.disk.NewestSnapshot() != model.state.Zxid {
-		t.Errorf("the snapshot is of %s, %v, want %s after the log has it", model.disk.NewestSnapshot(), err, model.state.Zxid)
+	if !write(100) || model.disk.NewestSnapshotIfIntact() != model.state.Zxid {
+		t.Errorf("the snapshot is of %s, %v, want %s after the log has it", model.disk.NewestSnapshotIfIntact(), err, model.state.Zxid)
 	}
 }
 
@@ -72,11 +72,11 @@ func TestSnapshotOfChangedTree(t *testing.T) {
 		if !s.ImageComplete() {
 			s.CopyNextChunk()
 		}
-		done, err = s.Write()
+		done, err = s.WriteStep()
 		require.NoError(t, err)
 	}
 	s.ReleaseImage()
-	found, err := ReadState(fsys, "/data/snap", snapshot.Name(at), tree.OneByOne)
+	found, err := ReadSnapshotState(fsys, "/data/snap", snapshot.Name(at), tree.OneByOne)
 	if err != nil || found.Tree.NodeCount() != want || !slices.Equal(found.Spans, model.state.Spans) {
 		t.Errorf("got %v with an error of %v, want the %d znodes of before and the epochs %v", found, err, want, model.state.Spans)
 	}
@@ -97,7 +97,7 @@ func TestSaveGivesUp(t *testing.T) {
 	if complete || err != nil || len(remaining) > 0 {
 		t.Errorf("got %v, %v and the files %v", complete, err, remaining)
 	}
-	if complete, err = model.disk.WriteSnapshot(model.state, func() bool { return false }); !complete || err != nil || model.disk.NewestSnapshot() != model.state.Zxid {
+	if complete, err = model.disk.WriteSnapshot(model.state, func() bool { return false }); !complete || err != nil || model.disk.NewestSnapshotIfIntact() != model.state.Zxid {
 		t.Errorf("another attempt: %v, %v", complete, err)
 	}
 }

@@ -27,12 +27,12 @@ func (d *Disk) MeasureFreeSpace() {
 	reading := diskspace.Reading{
 		Snapshots:     space(snapshots),
 		Log:           space(log),
-		SnapshotBytes: d.bytesOf(snapshots, hasPrefix("snapshot.", "receive.")) + d.readers.unlinkedBytes(),
-		LogBytes:      d.bytesOf(log, hasPrefix("log.", "spare.")),
+		SnapshotBytes: d.sumFileSizes(snapshots, hasPrefix("snapshot.", "receive.")) + d.readers.unlinkedBytes(),
+		LogBytes:      d.sumFileSizes(log, hasPrefix("log.", "spare.")),
 	}
 	if d.Damage().Err == nil {
-		reading.ReusableSnapshotBytes = reading.SnapshotBytes - d.bytesOf(snapshots, hasPrefix(snapshot.Name(d.currentSnapshot())))
-		reading.ReusableLogBytes = d.purgeableLogBytes() + d.bytesOf(log, hasPrefix("spare."))
+		reading.ReusableSnapshotBytes = reading.SnapshotBytes - d.sumFileSizes(snapshots, hasPrefix(snapshot.Name(d.newestSnapshotEvenIfDamaged())))
+		reading.ReusableLogBytes = d.purgeableLogBytes() + d.sumFileSizes(log, hasPrefix("spare."))
 	}
 	d.gauge.Record(reading)
 }
@@ -43,9 +43,9 @@ func hasPrefix(prefixes ...string) func(name string) bool {
 	}
 }
 
-// bytesOf returns the size of the chosen files in dir. Other files, such as those that were set aside, are never removed, and so
+// sumFileSizes returns the size of the chosen files in dir. Other files, such as those that were set aside, are never removed, and so
 // are not part of the usable space.
-func (d *Disk) bytesOf(dir string, chosen func(name string) bool) (sum int64) {
+func (d *Disk) sumFileSizes(dir string, chosen func(name string) bool) (sum int64) {
 	names, _ := d.opt.FS.List(dir) // after an error, the space seems smaller until the next measurement
 	for _, name := range names {
 		if chosen(name) {
@@ -58,8 +58,8 @@ func (d *Disk) bytesOf(dir string, chosen func(name string) bool) (sum int64) {
 
 // purgeableBytesOnSnapshotDisk returns how much space removals can free on the disk of the snapshots.
 func (d *Disk) purgeableBytesOnSnapshotDisk() int64 {
-	current := d.currentSnapshot()
-	sum := d.readers.unlinkedBytes() + d.bytesOf(d.dir.SnapDir(), func(name string) bool {
+	current := d.newestSnapshotEvenIfDamaged()
+	sum := d.readers.unlinkedBytes() + d.sumFileSizes(d.dir.SnapDir(), func(name string) bool {
 		z, ok := snapshot.ParseName(name)
 		return ok && z < current
 	})
@@ -72,21 +72,21 @@ func (d *Disk) purgeableBytesOnSnapshotDisk() int64 {
 // purgeableLogBytes returns the size of the segments that the newest snapshot covers.
 func (d *Disk) purgeableLogBytes() int64 {
 	var firstNeeded zxid.Zxid
-	current := d.currentSnapshot()
+	current := d.newestSnapshotEvenIfDamaged()
 	bases, _ := wal.SegmentBaseZxids(d.opt.FS, d.dir.LogDir()) // after an error, no segment counts
 	for _, base := range bases {
 		if base <= current {
 			firstNeeded = base
 		}
 	}
-	return d.bytesOf(d.dir.LogDir(), func(name string) bool {
+	return d.sumFileSizes(d.dir.LogDir(), func(name string) bool {
 		base, ok := vfs.ParseNumberedName("log.", name)
 		return ok && zxid.Zxid(base) < firstNeeded
 	})
 }
 
-// reportSnapshotSize tells the SpaceGauge about a new newest snapshot.
-func (d *Disk) reportSnapshotSize(z zxid.Zxid, treeBytes int64) {
+// updateGaugeSnapshotSize tells the SpaceGauge about a new newest snapshot.
+func (d *Disk) updateGaugeSnapshotSize(z zxid.Zxid, treeBytes int64) {
 	if size, err := d.opt.FS.Stat(path.Join(d.dir.SnapDir(), snapshot.Name(z))); err == nil {
 		d.gauge.NoteSnapshot(size, treeBytes)
 	}
@@ -94,7 +94,7 @@ func (d *Disk) reportSnapshotSize(z zxid.Zxid, treeBytes int64) {
 
 // CheckSpaceForSnapshot tries whether the disk has space for a snapshot of this size from another server. It leaves no file.
 func (d *Disk) CheckSpaceForSnapshot(size int64) error {
-	r, err := d.ReceiveSnapshot(0, size) // no real transfer uses the name of zxid 0
+	r, err := d.NewSnapshotReceiver(0, size) // no real transfer uses the name of zxid 0
 	if err != nil {
 		return err
 	}

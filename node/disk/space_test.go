@@ -37,10 +37,10 @@ func withThreeSnapshots(t *testing.T) (*diskModel, *vfs.Memory) {
 	return model, fsys
 }
 
-// removeAllOutdated calls FreeSpace until it removes nothing.
+// removeAllOutdated calls PurgeOldest until it removes nothing.
 func (model *diskModel) removeAllOutdated() (removals int, err error) {
 	for ; ; removals++ {
-		if _, removed, err := model.disk.FreeSpace(); !removed || err != nil {
+		if _, removed, err := model.disk.PurgeOldest(); !removed || err != nil {
 			return removals, err
 		}
 	}
@@ -55,7 +55,7 @@ func TestMakeRoomRemovesTheOldestFilesOneAtATime(t *testing.T) {
 	all := filesOf(t, fsys, snapshotFiles)
 	for i := range all {
 		logBefore := filesOf(t, fsys, segments)
-		_, removed, err := model.disk.FreeSpace()
+		_, removed, err := model.disk.PurgeOldest()
 		require.NoError(t, err)
 		require.True(t, removed)
 		require.Equal(t, all[i:], filesOf(t, fsys, snapshotFiles))
@@ -73,7 +73,7 @@ func TestMakeRoomRemovesTheOldestFilesOneAtATime(t *testing.T) {
 func TestMakeRoomReadsTheRemainingSnapshotAgain(t *testing.T) {
 	model, fsys := withThreeSnapshots(t)
 	all := filesOf(t, fsys, snapshotFiles)
-	require.NoError(t, fsys.Corrupt(all[2], 600))
+	require.NoError(t, fsys.FlipBit(all[2], 600))
 	_, err := model.removeAllOutdated()
 	require.Error(t, err)
 	require.Error(t, model.disk.Damage().Err)
@@ -113,7 +113,7 @@ func (f *cachedFile) Close() error {
 	}
 	name := f.cache.name
 	f.cache.name = ""
-	return errors.Join(f.cache.Corrupt(name, 600), f.File.Close())
+	return errors.Join(f.cache.FlipBit(name, 600), f.File.Close())
 }
 
 func TestMakeRoomDoesNotTrustThePageCache(t *testing.T) {
@@ -132,7 +132,7 @@ func TestPowerCutAfterMakeRoomLeavesNoSnapshotWithoutItsLog(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, fsys.SyncDir("/data/log"))
 	for seed := range uint64(16) {
-		after := fsys.Crash(rand.New(rand.NewPCG(seed, 0)))
+		after := fsys.CloneAfterPowerCut(rand.New(rand.NewPCG(seed, 0)))
 		require.Equal(t, []string{model.disk.NewestSnapshotFile()}, filesOf(t, after, snapshotFiles))
 	}
 }
@@ -140,7 +140,7 @@ func TestPowerCutAfterMakeRoomLeavesNoSnapshotWithoutItsLog(t *testing.T) {
 func TestMakeRoomRemovesNothing(t *testing.T) {
 	for name, prepare := range map[string]func(*diskModel, *vfs.Memory){
 		"while damage is known": func(model *diskModel, fsys *vfs.Memory) {
-			require.NoError(t, fsys.Corrupt(model.disk.NewestSnapshotFile(), 600))
+			require.NoError(t, fsys.FlipBit(model.disk.NewestSnapshotFile(), 600))
 			scrub := model.disk.ScrubAll()
 			for done := false; !done; {
 				_, done = scrub.Step()
@@ -188,7 +188,7 @@ func TestMakeRoomKeepsTheOnlySnapshotThatTheLogContinues(t *testing.T) {
 // killOnAFullDisk leaves a directory whose next start must copy a segment, and has no space for that.
 func killOnAFullDisk(t *testing.T, fsys *vfs.Memory) {
 	t.Helper()
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	for _, spare := range filesOf(t, fsys, "/data/log/spare.") {
 		require.NoError(t, fsys.Remove(spare))
 	}
@@ -224,7 +224,7 @@ func TestPowerCutWhileAStartFreesSpace(t *testing.T) {
 			t.Fatalf("cut at %d: %v", at, err)
 		}
 		for seed := range uint64(4) {
-			after := fsys.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
+			after := fsys.CloneAfterPowerCut(rand.New(rand.NewPCG(seed, uint64(at))))
 			_, state, rec, _, err := Open(watching(after, after))
 			require.NoError(t, err, "cut at %d", at)
 			require.NoError(t, model.check(state, &rec), "cut at %d", at)
@@ -245,7 +245,7 @@ func TestASnapshotGivesBackItsReservation(t *testing.T) {
 			s.CopyNextChunk()
 		}
 		var err error
-		done, err = s.Write()
+		done, err = s.WriteStep()
 		require.NoError(t, err)
 	}
 	require.Less(t, fsys.UsedBytes(), fsys.Capacity()-1<<19)

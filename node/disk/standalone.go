@@ -35,11 +35,11 @@ func (e *StandaloneDataError) Error() string {
 		e.Dir, znodes, e.Was, e.Is, e.Was, remedy.Procedure)
 }
 
-// checkStandaloneData handles a directory whose server has bootstrapped a cluster on its own, usually because it was started
-// before it had a node table. If no client has written to it, checkStandaloneData sets its content aside, so that the server can
+// setAsideUnusedStandaloneData handles a directory whose server has bootstrapped a cluster on its own, usually because it was started
+// before it had a node table. If no client has written to it, setAsideUnusedStandaloneData sets its content aside, so that the server can
 // join the other servers or bootstrap a cluster with them. If clients have written to it, the server keeps its data,
 // and the others must join it.
-func (d *Disk) checkStandaloneData(state *replica.State, rec *zab.Recovered) (setAside string, err error) {
+func (d *Disk) setAsideUnusedStandaloneData(state *replica.State, rec *zab.Recovered) (setAside string, err error) {
 	owner := d.dir.Identity().Server
 	cfg, configZxid := NewestConfiguration(rec)
 	alone := cfg != nil && len(cfg.Members) == 1 && cfg.Members[0].ID == owner
@@ -105,7 +105,7 @@ func countWrittenZnodes(state *replica.State, rec *zab.Recovered) int {
 	// The log of a server that was killed may not say that its last transactions are committed, but the only voter has
 	// committed them.
 	for _, r := range rec.Tail {
-		if r.Kind != record.Transaction || lineage.EpochIDOf(r) != 0 {
+		if r.Kind != record.Transaction || lineage.EpochIDAssignedBy(r) != 0 {
 			continue
 		}
 		switch tree.TransactionOp(r.Body()) {

@@ -80,12 +80,12 @@ func TestEpochIDIsNoWriteOfAClient(t *testing.T) {
 		txn := tree.Transaction{
 			Op:         tree.OpMulti,
 			Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
-			Body:       lineage.EpochIDMulti(state.Tree, z.Epoch(), 7),
+			Body:       lineage.EncodeAddEpochIDMulti(state.Tree, z.Epoch(), 7),
 		}
 		id := record.View(record.Append(nil, state.Chain, z, record.Transaction, tree.AppendTransaction(nil, &txn)))
 		require.Zero(t, countWrittenZnodes(state, &zab.Recovered{Tail: []record.Record{id}}))
 		state.Apply(id, nil)
-		require.NotEmpty(t, lineage.Read(state.Tree).IDs)
+		require.NotEmpty(t, lineage.ReadEpochList(state.Tree).IDs)
 		require.Zero(t, countWrittenZnodes(state, &zab.Recovered{}))
 	}
 }
@@ -104,7 +104,7 @@ func TestCrashWhileADirectoryIsSetAside(t *testing.T) {
 			o.Server, o.Others, o.Incarnation = 2, true, [16]byte{2}
 			_, _, _, _, err := Open(o)
 			done = err == nil
-			o.FS = mem.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
+			o.FS = mem.CloneAfterPowerCut(rand.New(rand.NewPCG(seed, uint64(at))))
 			d, _, recovered, found, err := Open(o)
 			if err != nil {
 				t.Fatalf("power cut at %d, seed %d: %v", at, seed, err)
@@ -163,7 +163,7 @@ func TestDirectoryThatMattersIsNotSetAside(t *testing.T) {
 			}
 			op := zab.PersistOp{Kind: zab.PersistAppend, Records: records, Committed: min(committed, records[len(records)-1].Zxid)}
 			require.NoError(t, model.execute(op, func() {}))
-			fsys.Kill()
+			fsys.SimulateProcessDeath()
 			o := options(fsys)
 			o.Others = true
 			_, _, _, found, err := Open(o)
@@ -180,12 +180,12 @@ func TestRestoredDirectoryIsNeverSetAside(t *testing.T) {
 	model, fsys := emptyServer(t)
 	first := record.View(record.Append(nil, 0, zxid.New(1, 0), record.Epoch, zab.AppendConfiguration(nil, &restored)))
 	require.NoError(t, model.execute(zab.PersistOp{Kind: zab.PersistAppend, Records: []record.Record{first}, Committed: first.Zxid}, func() {}))
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	o := options(fsys)
 	o.Others, o.Server = true, 2
 	_, _, _, _, err := Open(o)
 	require.ErrorContains(t, err, "was restored for server 1")
-	fsys.Kill()
+	fsys.SimulateProcessDeath()
 	o.Server = 1
 	_, _, _, found, err := Open(o)
 	require.NoError(t, err)

@@ -40,7 +40,7 @@ func TestMixedFollowerHealsInSpiteOfAPowerCut(t *testing.T) {
 		model, fsys := withTenRecords(t)
 		storeLaterSnapshot(t, model, fsys)
 		require.NoError(t, vfs.WriteFile(fsys, "/data/starts/0000000000000002.ff", nil))
-		fsys.Kill()
+		fsys.SimulateProcessDeath()
 		_, _, _, _, err := Open(options(cutAfter(fsys, cutAt)))
 		model.expectReopens(t, fsys)
 		_, statErr := fsys.Stat("/data/snap/set-aside-1-snapshot.000000010000000a")

@@ -44,7 +44,7 @@ func (e *Engine) reportPeerFailure(h *peer.Hello) {
 		failure.Explanation = strings.TrimPrefix(failure.Text, "peer: ")
 	}
 	var report bool
-	e.members.roster.use(func(r *roster.Roster) { report = r.NoteConnectFailure(endpointOf(h), failure) })
+	e.members.roster.withLock(func(r *roster.Roster) { report = r.NoteConnectFailure(endpointOf(h), failure) })
 	if !report {
 		return
 	}
@@ -86,7 +86,7 @@ func isFailedLogin(err error) bool {
 
 // connectionProblem says why this server cannot connect to another one; "" if it knows no reason.
 func (e *Engine) connectionProblem(id zxid.ServerID) (why string) {
-	e.members.roster.use(func(r *roster.Roster) { why = r.ConnectionProblem(id) })
+	e.members.roster.withLock(func(r *roster.Roster) { why = r.ConnectionProblem(id) })
 	return why
 }
 
@@ -109,7 +109,7 @@ func (e *Engine) RoleReason() string {
 	// Prefer the problem with the leader. Problems with other servers may date from when those servers led.
 	leader, _ := core.Leader()
 	var problem string
-	e.members.roster.use(func(r *roster.Roster) { problem = cmp.Or(r.ConnectionProblem(leader), r.AnyConnectionProblem()) })
+	e.members.roster.withLock(func(r *roster.Roster) { problem = cmp.Or(r.ConnectionProblem(leader), r.AnyConnectionProblem()) })
 	// This engine belongs to a command, such as a backup, and not to a server. Leave out e.why, which could wrongly
 	// describe an unreachable cluster as a new one.
 	if e.opt.Self.ID >= roster.FirstTransientID {
@@ -132,7 +132,7 @@ func (e *Engine) RefusalCode() (code refusal.Code) {
 	}
 	if !e.replica.Core().Serving() {
 		leader, _ := e.replica.Core().Leader()
-		e.members.roster.use(func(r *roster.Roster) { code = r.RefusalCode(leader) })
+		e.members.roster.withLock(func(r *roster.Roster) { code = r.RefusalCode(leader) })
 	}
 	return code
 }

@@ -36,18 +36,18 @@ func (e *Engine) AdmitsBackup(invitation string) bool {
 func (e *Engine) ServeCopyRequest(q *wire.CopyRequest) (res wire.CopyResponse, err error) {
 	e.state.RLock()
 	s := e.state.Current()
-	applied := history{wal.Position{Zxid: s.Zxid, Chain: s.Chain}, slices.Clone(s.Spans)}
+	applied := appliedHistory{wal.Position{Zxid: s.Zxid, Chain: s.Chain}, slices.Clone(s.Spans)}
 	e.state.RUnlock()
 	cluster := e.disk.Identity().ClusterID
 	res = wire.CopyResponse{Cluster: cluster[:], Zxid: int64(applied.Zxid), Chain: int64(applied.Chain)}
 	switch q.Part {
 	case wire.CopyList:
-		res.Snapshots, err = e.disk.SnapshotsUpTo(applied.Zxid)
+		res.Snapshots, err = e.disk.ReplayableSnapshotsUpTo(applied.Zxid)
 	case wire.CopySnapshot:
 		res.Snapshots = []wire.SnapshotEntry{{Zxid: q.Zxid}}
-		res.Data, res.Snapshots[0].Bytes, err = e.disk.ReadSnapshot(zxid.Zxid(q.Zxid), q.Offset, int64(q.Bytes))
+		res.Data, res.Snapshots[0].Bytes, err = e.disk.ReadSnapshotChunk(zxid.Zxid(q.Zxid), q.Offset, int64(q.Bytes))
 	case wire.CopyLog, wire.CopyTail:
-		res.Data, err = e.readCommitted(wal.Position{Zxid: zxid.Zxid(q.Zxid), Chain: uint64(q.Chain)}, applied, int(q.Bytes))
+		res.Data, err = e.readAppliedLogCompressed(wal.Position{Zxid: zxid.Zxid(q.Zxid), Chain: uint64(q.Chain)}, applied, int(q.Bytes))
 	}
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, wal.ErrTrimmed) {
 		err = wire.ErrNoNode
@@ -55,20 +55,21 @@ func (e *Engine) ServeCopyRequest(q *wire.CopyRequest) (res wire.CopyResponse, e
 	return res, err
 }
 
-// history describes the records that a server has applied.
-type history struct {
+// appliedHistory describes the records that a server has applied.
+type appliedHistory struct {
 	wal.Position
 	spans []record.Span
 }
 
-// has compares epochs, because the disk may still have records with lower zxids that were never committed (rule
+// containsZxid compares epochs, because the disk may still have records with lower zxids that were never committed (rule
 // disk-reads-may-be-stale).
-func (h history) has(z zxid.Zxid) bool {
+func (h appliedHistory) containsZxid(z zxid.Zxid) bool {
 	return z == 0 || slices.ContainsFunc(h.spans, func(s record.Span) bool { return s.Epoch == z.Epoch() && z.Counter() <= s.Last })
 }
 
-// readCommitted returns the applied records after a position, compressed. It returns none if this server, or its disk, is behind.
-func (e *Engine) readCommitted(after wal.Position, applied history, maxBytes int) ([]byte, error) {
+// readAppliedLogCompressed returns the applied records after a position, compressed. It returns none if this server, or its disk,
+// is behind.
+func (e *Engine) readAppliedLogCompressed(after wal.Position, applied appliedHistory, maxBytes int) ([]byte, error) {
 	if after == applied.Position || after.Zxid > applied.Zxid {
 		return nil, nil
 	}
@@ -77,7 +78,7 @@ func (e *Engine) readCommitted(after wal.Position, applied history, maxBytes int
 	}
 	raw, err := e.ReadLog(after.Zxid, maxBytes)
 	switch {
-	case errors.Is(err, wal.ErrUnknown) && applied.has(after.Zxid):
+	case errors.Is(err, wal.ErrUnknown) && applied.containsZxid(after.Zxid):
 		return nil, nil
 	case errors.Is(err, wal.ErrUnknown):
 		return nil, wire.ErrBadVersion
@@ -86,7 +87,7 @@ func (e *Engine) readCommitted(after wal.Position, applied history, maxBytes int
 	}
 	records, err := record.DecodeAll(raw, nil)
 	end := 0
-	for i := 0; i < len(records) && applied.has(records[i].Zxid); i++ {
+	for i := 0; i < len(records) && applied.containsZxid(records[i].Zxid); i++ {
 		end += len(records[i].Raw)
 	}
 	if err != nil || end == 0 {

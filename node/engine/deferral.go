@@ -31,15 +31,15 @@ func (p logProgress) defersWrites() bool {
 	return p.last >= p.durable+deferringRecordsMin && p.durable >= p.committed && p.diskWait < TickEvery
 }
 
-// updateWriteBatching decides whether new writes wake the event loop. It returns true if deferred writes are waiting that
+// updateWriteDeferral decides whether new writes wake the event loop. It returns true if deferred writes are waiting that
 // must now be handled.
-func (e *Engine) updateWriteBatching() (overdue bool) {
+func (e *Engine) updateWriteDeferral() (overdue bool) {
 	core := e.replica.Core()
 	progress := logProgress{
 		last:      core.Last(),
 		durable:   core.Durable(),
 		committed: core.Committed(),
-		diskWait:  millis(core.DiskWait()),
+		diskWait:  durationFromMillis(core.DiskWait()),
 	}
 	return e.inbox.setDeferring(progress.defersWrites())
 }

@@ -30,7 +30,7 @@ func TestSnapshotWithoutCommittedWritesIsNotStored(t *testing.T) {
 			other.Tree.Apply(zxid.New(applied.Epoch(), 1), &tree.Transaction{
 				Op:         tree.OpMulti,
 				Identities: tree.NewIdentities([]tree.Identity{tree.Super}),
-				Body:       lineage.EpochIDMulti(other.Tree, applied.Epoch(), 7),
+				Body:       lineage.EncodeAddEpochIDMulti(other.Tree, applied.Epoch(), 7),
 			}, nil, nil, &tree.Result{})
 			return other
 		})
@@ -52,7 +52,7 @@ func checkSnapshotIsRefused(t *testing.T, begin func(applied zxid.Zxid) *replica
 	other.Spans = record.ExtendSpans(other.Spans, other.Zxid)
 	other.Config, other.ConfigZxid = own.Config, own.ConfigZxid
 	require.NoError(t, fsys.MkdirAll("/other"))
-	info, err := disk.WriteState(fsys, "/other", other)
+	info, err := disk.WriteStateSnapshot(fsys, "/other", other)
 	require.NoError(t, err)
 	raw, err := vfs.ReadFile(fsys, "/other/"+info.Name, 1<<20)
 	require.NoError(t, err)

@@ -14,8 +14,8 @@ func (e *Engine) logAndHandleEvents(rd *replica.Ready) {
 		e.logElectionResult(&rd.Advice[i])
 	}
 	for i := range rd.Events {
-		e.logEvent(&rd.Events[i])
-		e.handleEvent(&rd.Events[i])
+		e.logZabEvent(&rd.Events[i])
+		e.handleZabEvent(&rd.Events[i])
 	}
 	// A server that tries to lead can learn of a newer configuration from its followers. No record or event announces
 	// that, so compare the configurations.
@@ -31,8 +31,8 @@ func truncatesLog(op zab.PersistOp) bool {
 	return op.Kind == zab.PersistTruncate
 }
 
-// handleEvent keeps the statistics, and tells the transport about members.
-func (e *Engine) handleEvent(event *zab.Event) {
+// handleZabEvent keeps the statistics, and tells the transport about members.
+func (e *Engine) handleZabEvent(event *zab.Event) {
 	switch event.Kind {
 	case zab.BecameLooking:
 		e.why = event.Detail
@@ -46,7 +46,7 @@ func (e *Engine) handleEvent(event *zab.Event) {
 		e.receivedBeforeFollowing = e.Counters.Received.Load()
 	case zab.ServingStarted:
 		e.observeCatchUpTime()
-		e.checkOwnVote()
+		e.updateReplacedStatus()
 		e.observeElectionTime()
 		if e.replica.Core().IsLeader() {
 			e.Counters.LeadsSince.Store(int64(e.host.Now()))

@@ -49,7 +49,7 @@ func (e *Engine) onPreallocateFailed(err error, blocked bool) {
 	if blocked && e.blockedSince == 0 {
 		e.blockedSince = now
 	}
-	if vfs.IsExhausted(err) && !vfs.IsDiskFull(err) {
+	if vfs.IsOutOfResources(err) && !vfs.IsDiskFull(err) {
 		e.shedConnections(err)
 		if !blocked || now-e.blockedSince < blockedMax {
 			return // closing the connections may still free a descriptor in time
@@ -82,13 +82,13 @@ func (e *Engine) onDiskSpaceFreed() {
 	e.health.full.Store(false)
 	e.opt.Log.Info().Msg("there is room for the next log segment again")
 	e.replica.SetHasFreeSpace(true)
-	e.retrySnapshot()
+	e.retrySnapshotAfterSpaceFreed()
 }
 
 // ShedIfExhausted handles exhausted resources: it closes some clients' connections if a file or connection could not be opened for a
 // lack of file descriptors or memory. It returns false if err has another reason. Any goroutine may call it.
 func (e *Engine) ShedIfExhausted(err error) bool {
-	if !vfs.IsExhausted(err) || vfs.IsDiskFull(err) {
+	if !vfs.IsOutOfResources(err) || vfs.IsDiskFull(err) {
 		return false
 	}
 	e.Post(func() { e.shedConnections(err) })

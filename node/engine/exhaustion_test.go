@@ -42,7 +42,7 @@ func TestFullDiskLosesItsSurplusSnapshots(t *testing.T) {
 	m.run(3 * time.Second)
 	for range 2 {
 		m.set(5, 0)
-		m.e.Post(m.e.requestSnapshot)
+		m.e.Post(m.e.startSnapshotUnlessBackingOff)
 		m.run(time.Second)
 	}
 	require.NoError(t, vfs.WriteFile(fsys, "/data/snap/"+snapshot.Name(zxid.New(1, 1)), make([]byte, 1<<20)))

@@ -38,14 +38,14 @@ type backoff struct {
 	at       time.Duration // the earliest time of the next attempt
 }
 
-// failed doubles the wait for the next attempt.
-func (r *backoff) failed(now, first, limit time.Duration) {
+// recordFailure doubles the wait for the next attempt.
+func (r *backoff) recordFailure(now, first, limit time.Duration) {
 	r.at = now + min(first<<min(r.failures, 20), limit)
 	r.failures++
 }
 
-// worthLogging reports whether the number of failures is a power of two, so that ever fewer of them are logged.
-func (r *backoff) worthLogging() bool { return r.failures&(r.failures-1) == 0 }
+// shouldLogFailure reports whether the number of failures is a power of two, so that ever fewer of them are logged.
+func (r *backoff) shouldLogFailure() bool { return r.failures&(r.failures-1) == 0 }
 
 // scrubAndRepair starts a scrub when that is due, and does the next step of replacing what is damaged.
 func (e *Engine) scrubAndRepair() {
@@ -74,12 +74,12 @@ func (e *Engine) scrubAndRepair() {
 	}
 	if damage.Trim && now >= healing.trimRetry.at {
 		// Count every attempt as a failure. The backoff is reset above once the damage is gone.
-		healing.trimRetry.failed(now, time.Second, time.Minute)
+		healing.trimRetry.recordFailure(now, time.Second, time.Minute)
 		e.disk.RequestPurge()
 		e.log.wake()
 	}
 	if damage.SnapshotFrom != 0 && e.state.Applied() >= damage.SnapshotFrom {
-		e.requestSnapshot()
+		e.startSnapshotUnlessBackingOff()
 	}
 }
 

@@ -79,7 +79,7 @@ func TestDamageIsFoundAndReplaced(t *testing.T) {
 			fsys := vfs.NewMemory()
 			m, log := bootWithData(t, fsys)
 			file := storedFile(t, fsys, test.files, test.which)
-			damage := func() error { return fsys.Corrupt(file, test.offset) }
+			damage := func() error { return fsys.FlipBit(file, test.offset) }
 			if test.offset == deleted {
 				damage = func() error { return fsys.Remove(file) }
 			}
@@ -111,7 +111,7 @@ func TestDamagedSegmentOutlastsFailingSnapshots(t *testing.T) {
 	}})
 	broken = true
 	file := storedFile(t, memory, "/data/log log.", -1)
-	require.NoError(t, memory.Corrupt(file, 600))
+	require.NoError(t, memory.FlipBit(file, 600))
 	m.run(3 * scrubPauseMin)
 	if _, err := memory.Stat(file); err != nil || m.e.disk.Damage().Err == nil {
 		t.Fatalf("without a snapshot: %v, damage %v", err, m.e.disk.Damage().Err)
@@ -132,7 +132,7 @@ func TestBusyWriterTrimsAndRepairs(t *testing.T) {
 	fsys := vfs.NewMemory()
 	m, _ := bootWithData(t, fsys)
 	oldest := storedFile(t, fsys, "/data/log log.", 0)
-	require.NoError(t, fsys.Corrupt("/data/identity", 20))
+	require.NoError(t, fsys.FlipBit("/data/identity", 20))
 	for end := m.now + 2*scrubPauseMin; m.now < end; m.now += TickEvery {
 		m.create(6)
 		for m.e.Step().State == worker.Again {
@@ -149,7 +149,7 @@ func TestBusyWriterTrimsAndRepairs(t *testing.T) {
 
 func checkFiles(t *testing.T, fsys vfs.FS) {
 	t.Helper()
-	_, _, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil })
+	_, _, err := wal.ForEachCommittedRecord(fsys, "/data/log", func(record.Record) error { return nil })
 	assert.NoError(t, err)
 	list, err := snapshot.List(fsys, "/data/snap")
 	for i := 0; err == nil && i < len(list); i++ {
@@ -160,7 +160,7 @@ func checkFiles(t *testing.T, fsys vfs.FS) {
 
 // snapshotTransport is a transport whose transfers end with err.
 type snapshotTransport struct {
-	noPeers
+	noopTransport
 	err   error
 	files [][]byte
 }
@@ -176,7 +176,7 @@ func (p *snapshotTransport) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, file io.Read
 // askForSnapshot acts like the core of a leader whose follower on this link needs a snapshot.
 func (m *machine) askForSnapshot(id zab.LinkID) {
 	m.e.sending.awaits = func(link zab.LinkID) bool { return link == id }
-	m.e.sendSnapshot(id)
+	m.e.queueSnapshotTransfer(id)
 }
 
 // A follower that has got records in the meantime would lose them to the snapshot.
@@ -225,7 +225,7 @@ func TestSnapshotIsSentOnlyIfTheLogContinuesIt(t *testing.T) {
 	triggeringOpen = opens + 2 // the first one checks the file
 	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Second)
-	if z, base := m.e.disk.NewestSnapshot(), m.e.replica.Core().Base(); z < base {
+	if z, base := m.e.disk.NewestSnapshotIfIntact(), m.e.replica.Core().Base(); z < base {
 		t.Fatalf("the newest snapshot is of %s, but the log begins after %s", z, base)
 	}
 	newest, err := vfs.ReadFile(fsys, storedFile(t, fsys, "/data/snap snapshot.", -1), 1<<30)
@@ -239,7 +239,7 @@ func TestDamagedSnapshotIsNotSent(t *testing.T) {
 	m, _ := bootWithData(t, fsys)
 	transport := &snapshotTransport{}
 	m.e.SetTransport(transport)
-	require.NoError(t, fsys.Corrupt(storedFile(t, fsys, "/data/snap snapshot.", -1), 500))
+	require.NoError(t, fsys.FlipBit(storedFile(t, fsys, "/data/snap snapshot.", -1), 500))
 	m.e.Post(func() { m.askForSnapshot(7) })
 	m.run(time.Second)
 	checkFiles(t, fsys)
@@ -316,7 +316,7 @@ func TestServerStartsDespiteUnneededDamagedFiles(t *testing.T) {
 			m, file := damage(t, fsys)
 			want := m.state.Current().Tree.NodeCount()
 			require.NoError(t, m.e.disk.Close(true))
-			require.NoError(t, fsys.Corrupt(file, 600))
+			require.NoError(t, fsys.FlipBit(file, 600))
 			m = bootMachine(t, fsys, func(o *Options) { o.SnapshotRecords = 1 << 20 }, Member{ID: 1, Voter: true})
 			m.run(3 * time.Second)
 			checkFiles(t, fsys)
@@ -331,10 +331,10 @@ func TestPersistentFailureToFollowIsLoggedRarely(t *testing.T) {
 	var log bytes.Buffer
 	m := bootMachine(t, vfs.NewMemory(), func(o *Options) { o.Log = zerolog.New(&log).Level(zerolog.InfoLevel) }, tableRow(1), tableRow(2))
 	for range 1000 {
-		m.e.logEvent(&zab.Event{Kind: zab.BecameFollowing, Server: 2})
-		m.e.logEvent(&zab.Event{Kind: zab.BecameLooking, Detail: "it lacks transactions"})
+		m.e.logZabEvent(&zab.Event{Kind: zab.BecameFollowing, Server: 2})
+		m.e.logZabEvent(&zab.Event{Kind: zab.BecameLooking, Detail: "it lacks transactions"})
 	}
-	m.e.logEvent(&zab.Event{Kind: zab.BecameLooking, Detail: "another reason"})
+	m.e.logZabEvent(&zab.Event{Kind: zab.BecameLooking, Detail: "another reason"})
 	if lines := strings.Count(log.String(), "\n"); lines > 25 || !strings.Contains(log.String(), "another reason") {
 		t.Errorf("%d lines, and the last ones:\n%s", lines, log.Bytes()[log.Len()-300:])
 	}

@@ -35,10 +35,10 @@ const followersEvery = time.Second
 func (e *Engine) updateHealth() {
 	e.health.tickedAt.Store(int64(e.lastTick))
 	e.health.reapsLate.Store(e.replica.ReaperIsBehind())
-	e.checkStuckDisk()
-	e.checkStalledCommits()
-	e.checkReplicationLag()
-	e.handleDigestMismatch()
+	e.updateStuckDiskStatus()
+	e.updateStalledCommitStatus()
+	e.updateLaggingStatus()
+	e.reportDigestMismatch()
 	e.reportDivergence()
 	if e.lastTick-e.health.followersCheckedAt >= followersEvery {
 		e.health.followersCheckedAt = e.lastTick
@@ -46,15 +46,15 @@ func (e *Engine) updateHealth() {
 	}
 }
 
-// checkStuckDisk logs when the disk stops completing writes, and when it works again.
-func (e *Engine) checkStuckDisk() {
+// updateStuckDiskStatus logs when the disk stops completing writes, and when it works again.
+func (e *Engine) updateStuckDiskStatus() {
 	var stuckFor time.Duration
 	if core := e.replica.Core(); core.Stuck() {
-		stuckFor = millis(core.DiskWait())
+		stuckFor = durationFromMillis(core.DiskWait())
 	}
 	stuckBefore := time.Duration(e.health.stuckFor.Swap(int64(stuckFor)))
 	if stuckBefore == 0 && stuckFor > 0 {
-		observation := e.diskObservation()
+		observation := e.diskProblem()
 		e.opt.Log.Error().EmbedObject(observation.Code).Dur("ms", stuckFor).
 			Msg(observation.Evidence + ", so this server does not count toward the majority")
 	} else if stuckBefore > 0 && stuckFor == 0 {
@@ -62,8 +62,8 @@ func (e *Engine) checkStuckDisk() {
 	}
 }
 
-// checkStalledCommits logs when a leader becomes unable to commit.
-func (e *Engine) checkStalledCommits() {
+// updateStalledCommitStatus logs when a leader becomes unable to commit.
+func (e *Engine) updateStalledCommitStatus() {
 	waiting := e.replica.Core().WritesWait()
 	wasWaiting := e.health.writesWait.Swap(waiting)
 	if waiting && !wasWaiting {
@@ -71,8 +71,8 @@ func (e *Engine) checkStalledCommits() {
 	}
 }
 
-// checkReplicationLag logs when this server falls too far behind its leader to serve clients.
-func (e *Engine) checkReplicationLag() {
+// updateLaggingStatus logs when this server falls too far behind its leader to serve clients.
+func (e *Engine) updateLaggingStatus() {
 	lagging := e.replica.Core().Lagging()
 	if lagging && !e.health.lagging {
 		e.why = "this server is too far behind its leader; check its disk and its network"
@@ -94,7 +94,7 @@ func (e *Engine) CommitsAreStalled() bool { return e.health.writesWait.Load() }
 // stallMax is how long the event loop may stand still before the server reports that.
 const stallMax = 2 * time.Second
 
-func (e *Engine) stalledFor() time.Duration {
+func (e *Engine) timeSinceLastTick() time.Duration {
 	at := e.health.tickedAt.Load()
 	if at == 0 {
 		return 0
@@ -102,8 +102,8 @@ func (e *Engine) stalledFor() time.Duration {
 	return e.host.Now() - time.Duration(at)
 }
 
-// handleProcessPause handles a gap between two ticks in which the process did not run.
-func (e *Engine) handleProcessPause(gap time.Duration) {
+// recordProcessPause handles a gap between two ticks in which the process did not run.
+func (e *Engine) recordProcessPause(gap time.Duration) {
 	e.health.pausedFor.Add(int64(gap))
 	e.Counters.Pauses.Observe(gap)
 	e.opt.Log.Warn().EmbedObject(diagnosis.Pauses).Dur("ms", gap).
@@ -128,9 +128,9 @@ func (e *Engine) totalProcessPause(now time.Duration) time.Duration {
 // DiskFull reports whether the log cannot get its next file for lack of space. Any goroutine may call it.
 func (e *Engine) DiskFull() bool { return e.health.full.Load() }
 
-// diskObservation returns what is wrong with the disk; the result has no code if nothing is. A full disk also looks
+// diskProblem returns what is wrong with the disk; the result has no code if nothing is. A full disk also looks
 // stuck, but is reported as full, because that is the cause.
-func (e *Engine) diskObservation() diagnosis.Observation {
+func (e *Engine) diskProblem() diagnosis.Observation {
 	stuckFor := e.DiskStuckFor().Round(time.Second)
 	switch {
 	case e.DiskFull() && e.DiskStuckFor() > 0:
@@ -146,7 +146,7 @@ func (e *Engine) diskObservation() diagnosis.Observation {
 // Problems returns what is wrong with the event loop, the disk, the stored data and the tree, and which replaced machines still run.
 // Any goroutine may call it.
 func (e *Engine) Problems() []diagnosis.Observation {
-	all := slices.Concat(e.ownProblems(), e.divergence.observations(), e.mismatches.observations(), e.replacedMachines())
+	all := slices.Concat(e.eventLoopAndDiskProblems(), e.divergence.observations(), e.mismatches.observations(), e.replacedMachineProblems())
 	if failure := e.health.snapshotFailure.Load(); failure != nil {
 		all = append(all, diagnosis.Observation{Code: diagnosis.SnapshotsFail, Evidence: *failure})
 	}
@@ -159,12 +159,12 @@ func (e *Engine) Problems() []diagnosis.Observation {
 	return all
 }
 
-func (e *Engine) ownProblems() (all []diagnosis.Observation) {
-	if d := e.stalledFor(); d > stallMax {
+func (e *Engine) eventLoopAndDiskProblems() (all []diagnosis.Observation) {
+	if d := e.timeSinceLastTick(); d > stallMax {
 		evidence := fmt.Sprintf("the event loop has not run for %v", d.Round(time.Second))
 		all = append(all, diagnosis.Observation{Code: diagnosis.Stalled, Evidence: evidence})
 	}
-	if observation := e.diskObservation(); observation.Code != "" {
+	if observation := e.diskProblem(); observation.Code != "" {
 		all = append(all, observation)
 	}
 	if e.CommitsAreStalled() {
@@ -181,7 +181,7 @@ func (e *Engine) HealthProblem() string {
 	if e.Stopping() {
 		return "this server is stopping"
 	}
-	for _, observation := range e.ownProblems() {
+	for _, observation := range e.eventLoopAndDiskProblems() {
 		if observation.Code == diagnosis.DiskFull && e.DiskStuckFor() == 0 {
 			continue // the log's current file is not full yet
 		}

@@ -28,11 +28,11 @@ func (e *Engine) updateDurableProgress() {
 // CheckHello decides whether to accept a server; see peer.Options.CheckHello.
 func (e *Engine) CheckHello(h *peer.Hello) (replace bool, err error) {
 	if h.TableHash != 0 && h.TableHash != e.opt.TableHash {
-		e.applyTableFile(e.readTable().members)
+		e.updateAddressesFromTable(e.readTableFileCached().members)
 	}
-	hello := e.verifiedHello(h)
+	hello := e.rosterHelloWithPermission(h)
 	var verdict roster.Verdict
-	e.members.roster.change(func(r *roster.Roster) { verdict, err = r.CheckHello(hello) })
+	e.members.roster.updateAndPublish(func(r *roster.Roster) { verdict, err = r.CheckHello(hello) })
 	if misconfigured, ok := errors.AsType[*roster.MisconfiguredError](err); ok {
 		e.opt.Fail(misconfigured)
 	}
@@ -55,14 +55,14 @@ func (e *Engine) CheckHello(h *peer.Hello) (replace bool, err error) {
 		e.Post(func() { e.onAnnouncedAddress(hello.Server, hello.At) })
 	}
 	if verdict.MayReplaceLost {
-		e.checkTableForReplacement(hello.Server, hello.TableHash)
+		e.adoptTableFileIfHashMatches(hello.Server, hello.TableHash)
 	}
 	h.ReachedAt = verdict.ReachedAt
 	return verdict.Replace, err
 }
 
-// verifiedHello returns a hello for the roster, with the permission that its proof gives.
-func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
+// rosterHelloWithPermission returns a hello for the roster, with the permission that its proof gives.
+func (e *Engine) rosterHelloWithPermission(h *peer.Hello) *roster.Hello {
 	at, _ := addressing.ParseServerLine(h.ServerLine) // the roster refuses a guest without addresses
 	hello := &roster.Hello{
 		Server:      h.Server,
@@ -85,7 +85,7 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 	}
 	if h.Follows || h.Receives {
 		e.state.RLock()
-		hello.Permission = roster.PermissionOf(e.state.Current().Tree, hello.Incarnation, hello.Proof, e.host.WallMs())
+		hello.Permission = roster.JoinPermissionOf(e.state.Current().Tree, hello.Incarnation, hello.Proof, e.host.WallMs())
 		e.state.RUnlock()
 		if e.hasBackupToken(hello) {
 			hello.Permission = roster.LetIn
@@ -97,12 +97,12 @@ func (e *Engine) verifiedHello(h *peer.Hello) *roster.Hello {
 // OnPeerHello implements peer.Handler. CheckHello has already decided about the server.
 func (e *Engine) OnPeerHello(h peer.Hello) {
 	if h.Refused != nil && h.Dialled {
-		e.members.roster.change(func(r *roster.Roster) {
+		e.members.roster.updateAndPublish(func(r *roster.Roster) {
 			r.NoteDialAnswered(h.Server, h.Incarnation, h.ElectionAddress)
-			r.NoteRefusedRun(h.Server, h.Boot, h.ElectionAddress)
+			r.NoteRefusedDialRunID(h.Server, h.Boot, h.ElectionAddress)
 		})
 		e.stopIfDataDirIsStaleCopy(&h)
-		e.stopIfOtherCluster(&h)
+		e.stopIfDuplicateCluster(&h)
 	}
 	switch {
 	case h.Incarnation == e.opt.Replica.Zab.Incarnation:
@@ -121,7 +121,7 @@ func (e *Engine) OnPeerHello(h peer.Hello) {
 // This server stores the refusal on its disk, because the other server forgets the reason when it restarts.
 func (e *Engine) stopIfDataDirIsStaleCopy(h *peer.Hello) {
 	var refused bool
-	e.members.roster.use(func(r *roster.Roster) { refused = r.WasRefusedAsStaleCopy(h.Cluster, h.Refused) })
+	e.members.roster.withLock(func(r *roster.Roster) { refused = r.WasRefusedAsStaleCopy(h.Cluster, h.Refused) })
 	if !refused {
 		return
 	}
@@ -132,17 +132,17 @@ func (e *Engine) stopIfDataDirIsStaleCopy(h *peer.Hello) {
 }
 
 // startupWindow is the time after its start during which a server that is alone stops if it finds another cluster; see
-// stopIfOtherCluster.
+// stopIfDuplicateCluster.
 const startupWindow = 30 * time.Second
 
-// stopIfOtherCluster may stop this server if it has just started as the only member of its cluster, and has found that
-// a server of its node table belongs to another cluster. Roster.MustStopForOtherCluster decides which of the two gives way.
-func (e *Engine) stopIfOtherCluster(h *peer.Hello) {
+// stopIfDuplicateCluster may stop this server if it has just started as the only member of its cluster, and has found that
+// a server of its node table belongs to another cluster. Roster.DecideYieldToOtherCluster decides which of the two gives way.
+func (e *Engine) stopIfDuplicateCluster(h *peer.Hello) {
 	if e.host.Now() >= startupWindow {
 		return
 	}
 	var yields bool
-	e.members.roster.use(func(r *roster.Roster) { yields = r.MustStopForOtherCluster(h.Server, h.Cluster) })
+	e.members.roster.withLock(func(r *roster.Roster) { yields = r.DecideYieldToOtherCluster(h.Server, h.Cluster) })
 	if yields {
 		e.opt.Fail(&roster.MisconfiguredError{Err: &roster.DuplicateClusterError{Server: h.Server}})
 	}
@@ -152,7 +152,7 @@ func (e *Engine) stopIfOtherCluster(h *peer.Hello) {
 // has written to it yet (rule a-call-stops-only-an-empty-server).
 func (e *Engine) stopIfMemberOfOtherCluster(h *roster.Hello) {
 	var claim error
-	e.members.roster.use(func(r *roster.Roster) { claim = r.CheckMemberOfOtherCluster(h) })
+	e.members.roster.withLock(func(r *roster.Roster) { claim = r.CheckClaimedByOtherCluster(h) })
 	if claim == nil {
 		return
 	}
@@ -165,7 +165,7 @@ func (e *Engine) stopIfMemberOfOtherCluster(h *roster.Hello) {
 }
 
 func (e *Engine) onPeerConnected(h *peer.Hello) {
-	e.members.roster.use(func(r *roster.Roster) { r.NoteConnected(endpointOf(h)) })
+	e.members.roster.withLock(func(r *roster.Roster) { r.NoteConnected(endpointOf(h)) })
 	if h.Dialled {
 		// Drop the cached node table. An operator may move the other server right away. That server then asks this one
 		// for its new host, and only once, so the reply must not come from a table that was read before the move.
@@ -181,7 +181,7 @@ func (e *Engine) onPeerConnected(h *peer.Hello) {
 // onAnnouncedAddress handles the line of /zookeeper/config that a server announces for itself. The server may have a new address.
 func (e *Engine) onAnnouncedAddress(id zxid.ServerID, at wire.EnsembleServer) {
 	var isNew bool
-	e.members.roster.change(func(r *roster.Roster) { isNew = r.SetAnnouncedAddress(id, at) })
+	e.members.roster.updateAndPublish(func(r *roster.Roster) { isNew = r.SetAnnouncedAddress(id, at) })
 	if isNew {
 		e.refreshPeers()
 	}
@@ -189,7 +189,7 @@ func (e *Engine) onAnnouncedAddress(id zxid.ServerID, at wire.EnsembleServer) {
 
 // notePeerProgress notes what another server has reported as durable (rule copies-do-not-vote).
 func (e *Engine) notePeerProgress(id zxid.ServerID, inc zab.Incarnation, progress zxid.Zxid) {
-	e.members.roster.use(func(r *roster.Roster) { r.NoteDurableProgress(id, inc, progress) })
+	e.members.roster.withLock(func(r *roster.Roster) { r.NoteDurableProgress(id, inc, progress) })
 }
 
 // notePeerProgressFromMessage is notePeerProgress for a message on leader_port.

@@ -17,7 +17,7 @@ func TestBackupTokenAdmitsOnlyCommandsThatProveIt(t *testing.T) {
 	e := bootMachine(t, vfs.NewMemory(), nil, tableRow(1), tableRow(2), tableRow(3)).e
 	directory, token := zab.Incarnation{9}, replica.Token{1}
 	permission := func(server zxid.ServerID, proof []byte) roster.Permission {
-		return e.verifiedHello(&peer.Hello{Server: server, Incarnation: directory, Follows: true, Proof: string(proof)}).Permission
+		return e.rosterHelloWithPermission(&peer.Hello{Server: server, Incarnation: directory, Follows: true, Proof: string(proof)}).Permission
 	}
 	require.Equal(t, roster.Uninvited, permission(roster.FirstTransientID, nil), "no token is set")
 

@@ -33,7 +33,7 @@ func (r *logReader) Step() worker.Next {
 	if !r.done {
 		raw, err := r.e.disk.ReadLog(r.request.After, r.request.MaxBytes)
 		if err != nil {
-			r.reportError(err)
+			r.handleReadError(err)
 		}
 		r.raw = raw
 		r.done = true
@@ -43,8 +43,8 @@ func (r *logReader) Step() worker.Next {
 	return worker.Next{State: worker.Done}
 }
 
-// reportError tells the event loop about an error, unless it is normal.
-func (r *logReader) reportError(err error) {
+// handleReadError tells the event loop about an error, unless it is normal.
+func (r *logReader) handleReadError(err error) {
 	exhausted := r.e.ShedIfExhausted(err)
 	if exhausted {
 		return // the log is fine, and a later read may succeed

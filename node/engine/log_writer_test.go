@@ -29,7 +29,7 @@ func TestSealSharesTheSyncOfTheNextWrite(t *testing.T) {
 		m.create(1)
 		m.run(5 * TickEvery)
 		require.True(t, m.e.IsLogSealed())
-		_, marked, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil })
+		_, marked, err := wal.ForEachCommittedRecord(fsys, "/data/log", func(record.Record) error { return nil })
 		require.NoError(t, err)
 		require.Equal(t, m.e.disk.LastZxid(), marked, "readers see the seal before its sync")
 	}
@@ -65,7 +65,7 @@ func TestLateSyncOfASealCommitsNothing(t *testing.T) {
 	m.run(2 * sealFsyncDelay)
 	require.True(t, m.e.IsLogSealed())
 	require.Zero(t, m.e.log.sealFsyncAt, "the seal is not synced yet")
-	_, committed, err := wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil })
+	_, committed, err := wal.ForEachCommittedRecord(fsys, "/data/log", func(record.Record) error { return nil })
 	require.NoError(t, err)
 	require.Zero(t, committed)
 }

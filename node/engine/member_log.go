@@ -51,7 +51,7 @@ type memberState struct {
 	lines    loglimit.Limiter
 }
 
-func (l *memberStatusLogger) of(id zxid.ServerID, now time.Duration) *memberState {
+func (l *memberStatusLogger) stateFor(id zxid.ServerID, now time.Duration) *memberState {
 	if l.members == nil {
 		l.members = map[zxid.ServerID]*memberState{}
 	}
@@ -61,9 +61,9 @@ func (l *memberStatusLogger) of(id zxid.ServerID, now time.Duration) *memberStat
 	return l.members[id]
 }
 
-// logAbsent logs that a member is absent, unless the log says so already, or the member has caused too many lines. In
+// markAbsent logs that a member is absent, unless the log says so already, or the member has caused too many lines. In
 // the second case, a later call logs it.
-func (m *memberState) logAbsent(log *zerolog.Logger, state absence, now time.Duration) {
+func (m *memberState) markAbsent(log *zerolog.Logger, state absence, now time.Duration) {
 	if m.present {
 		m.present = false
 		m.since = now
@@ -84,7 +84,7 @@ func (m *memberState) logAbsent(log *zerolog.Logger, state absence, now time.Dur
 	m.unlogged = 0
 }
 
-func (m *memberState) logPresent(log *zerolog.Logger, now time.Duration) {
+func (m *memberState) markInSync(log *zerolog.Logger, now time.Duration) {
 	if m.logged != (absence{}) {
 		log.Info().Dur("after_ms", now-m.since).Msg("a member is in sync again")
 	}
@@ -113,7 +113,7 @@ func (e *Engine) logMemberStatusChanges() {
 		if id == e.opt.Self.ID {
 			continue
 		}
-		member := e.health.memberLog.of(id, now)
+		member := e.health.memberLog.stateFor(id, now)
 		var follower *zab.FollowerStatus
 		if i := slices.IndexFunc(followers, func(f zab.FollowerStatus) bool { return f.Server == id }); i >= 0 {
 			follower = &followers[i]
@@ -121,18 +121,18 @@ func (e *Engine) logMemberStatusChanges() {
 		switch {
 		case follower != nil && follower.UpToDate:
 			if !member.present {
-				member.logPresent(e.loggerForPeer(id), now)
+				member.markInSync(e.loggerForPeer(id), now)
 			}
 		case !member.present && member.lostBy == "" && now-member.since < arrivalTime: // it may still be connecting
 		case follower != nil && !follower.Behind && member.logged != (absence{}): // it is back, and catches up
 		default:
-			member.logAbsent(e.loggerForPeer(id), member.describe(follower, core.Doubt(id, 0)), now)
+			member.markAbsent(e.loggerForPeer(id), member.classifyAbsence(follower, core.Doubt(id, 0)), now)
 		}
 	}
 }
 
-// describe returns the absence of a member that is not in sync. The argument 'follower' is nil if the member has no link.
-func (m *memberState) describe(follower *zab.FollowerStatus, doubt string) absence {
+// classifyAbsence returns the absence of a member that is not in sync. The argument 'follower' is nil if the member has no link.
+func (m *memberState) classifyAbsence(follower *zab.FollowerStatus, doubt string) absence {
 	switch {
 	case follower != nil && follower.Behind:
 		return absence{
@@ -164,9 +164,9 @@ func (e *Engine) logLostLink(link zab.LinkID, err error) {
 	if !e.shouldLogMemberStatus() || core.Configuration().Member(id) == nil {
 		return
 	}
-	member := e.health.memberLog.of(id, e.host.Now())
+	member := e.health.memberLog.stateFor(id, e.host.Now())
 	member.lostBy = describeLostLink(err)
-	member.logAbsent(e.loggerForPeer(id), absence{code: diagnosis.ServerDown, message: memberLeft, why: member.lostBy}, e.host.Now())
+	member.markAbsent(e.loggerForPeer(id), absence{code: diagnosis.ServerDown, message: memberLeft, why: member.lostBy}, e.host.Now())
 }
 
 func describeLostLink(err error) string {

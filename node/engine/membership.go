@@ -33,7 +33,7 @@ type membership struct {
 
 	vote ownVote
 
-	tableFile     atomic.Pointer[tableFile] // the cache of readTable; nil if it is empty
+	tableFile     atomic.Pointer[tableFile] // the cache of readTableFileCached; nil if it is empty
 	seeking       atomic.Bool               // set while a tableReader runs
 	progress      atomic.Uint64             // see Engine.DurableProgress
 	stoppedAsCopy atomic.Bool               // set once stopIfDataDirIsStaleCopy has stopped the server
@@ -50,15 +50,15 @@ type sharedRoster struct {
 	view   atomic.Pointer[roster.View]
 }
 
-// use runs f with the roster locked. f must change no address and no relation, because use publishes no new view.
-func (s *sharedRoster) use(f func(*roster.Roster)) {
+// withLock runs f with the roster locked. f must change no address and no relation, because use publishes no new view.
+func (s *sharedRoster) withLock(f func(*roster.Roster)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(s.roster)
 }
 
-// change runs f, and publishes a new view.
-func (s *sharedRoster) change(f func(*roster.Roster)) {
+// updateAndPublish runs f, and publishes a new view.
+func (s *sharedRoster) updateAndPublish(f func(*roster.Roster)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(s.roster)
@@ -79,12 +79,12 @@ func (m *membership) init(e *Engine) {
 		m.removed.Store(!m.member && !o.Joining)
 	}
 	m.roster.roster = roster.New(o.roster())
-	m.roster.change(func(r *roster.Roster) {
+	m.roster.updateAndPublish(func(r *roster.Roster) {
 		r.SetAnnouncedAddress(o.Self.ID, o.Self.At)
 		r.SetConfigurations(m.committed, core.InForce(), e.peers.IsConnected)
-		r.NoteCommitted(core.ConfigurationZxid())
+		r.SetCommittedConfigZxid(core.ConfigurationZxid())
 	})
-	e.checkOwnVote()
+	e.updateReplacedStatus()
 }
 
 // roster returns the options of the roster.
@@ -149,7 +149,7 @@ func (e *Engine) addressWithClientPorts(m *zab.Member) string {
 
 // ServerLine returns a member's line, with all known ports for clients.
 func (e *Engine) ServerLine(m *zab.Member) string {
-	return e.members.roster.view.Load().ReachableServerLine(m, e.replica.Core().Configuration())
+	return e.members.roster.view.Load().ServerLineForCommands(m, e.replica.Core().Configuration())
 }
 
 // OwnServerLine returns the line with which this server becomes a member. If its node table gives it only a secure port, so
@@ -165,7 +165,7 @@ func (e *Engine) OwnServerLine() string {
 // GuestServerLine returns the configuration line of a guest, which is a server that is connected without being a member; ""
 // for any other server.
 func (e *Engine) GuestServerLine(id zxid.ServerID) (line string) {
-	e.members.roster.use(func(r *roster.Roster) {
+	e.members.roster.withLock(func(r *roster.Roster) {
 		if pass, isGuest := r.Guest(id); isGuest {
 			line = pass.At.Line()
 		}
@@ -178,14 +178,14 @@ func (e *Engine) GuestServerLine(id zxid.ServerID) (line string) {
 func (e *Engine) refreshPeers() {
 	core := e.replica.Core()
 	e.members.committed = core.Configuration()
-	e.checkOwnVote()
+	e.updateReplacedStatus()
 	var contacts []addressing.Contact
 	var listeners []zxid.ServerID
-	e.members.roster.change(func(r *roster.Roster) {
+	e.members.roster.updateAndPublish(func(r *roster.Roster) {
 		r.SetConfigurations(core.Configuration(), core.InForce(), e.peers.IsConnected)
-		r.NoteCommitted(core.ConfigurationZxid())
+		r.SetCommittedConfigZxid(core.ConfigurationZxid())
 		contacts = r.Contacts()
-		listeners = r.HeartbeatRecipients()
+		listeners = r.ExtraHeartbeatRecipients()
 	})
 	e.replica.SetGuests(listeners)
 	e.peers.SetPeers(contacts)
@@ -203,7 +203,7 @@ func (e *Engine) sweepRoster() {
 	e.members.sweptAt = e.lastTick
 	var forgotten []zxid.ServerID
 	var contactsChanged bool
-	e.members.roster.change(func(r *roster.Roster) { forgotten, contactsChanged = r.ForgetDisconnected(e.peers.IsConnected) })
+	e.members.roster.updateAndPublish(func(r *roster.Roster) { forgotten, contactsChanged = r.ForgetDisconnected(e.peers.IsConnected) })
 	for _, id := range forgotten {
 		e.replica.SetRoundTrip(id, 0)
 		e.Counters.Proposals.acks.forget(id)
@@ -212,7 +212,7 @@ func (e *Engine) sweepRoster() {
 		e.refreshPeers()
 	}
 	e.rereadTableIfMemberMissing()
-	e.keepConnectionsOpen()
+	e.sendObserverKeepAlives()
 }
 
 // removedGracePeriod is how long a removed follower still serves its clients. The client that asked for the removal may have sent
@@ -264,7 +264,7 @@ func (e *Engine) disconnectIfRemoved() {
 // AllowFutureMembers lets the servers in a list of future members follow, so that they can catch up before they are added. It reports
 // whether that is new for one of them. Any goroutine may call it.
 func (e *Engine) AllowFutureMembers(future []zab.Member) (isNew bool) {
-	e.members.roster.change(func(r *roster.Roster) { isNew = r.AllowFutureMembers(future) })
+	e.members.roster.updateAndPublish(func(r *roster.Roster) { isNew = r.AllowFutureMembers(future) })
 	if isNew {
 		e.Post(e.refreshPeers)
 	}

@@ -24,9 +24,9 @@ type digestMismatches struct {
 // mismatchLogEvery is how often the log repeats a mismatch that lasts.
 const mismatchLogEvery = 10 * time.Minute
 
-// handleDigestMismatch handles the result of a new comparison of the servers' trees. Every server logs a mismatch, but only the
+// reportDigestMismatch handles the result of a new comparison of the servers' trees. Every server logs a mismatch, but only the
 // servers that differ from the majority count it in their metric, so that an alert names them.
-func (e *Engine) handleDigestMismatch() {
+func (e *Engine) reportDigestMismatch() {
 	m := &e.mismatches
 	found, previous := e.replica.DigestMismatch(), m.last
 	if found == previous {
@@ -37,7 +37,7 @@ func (e *Engine) handleDigestMismatch() {
 		m.observed.Store(nil)
 		return
 	}
-	if !found.Same(previous) {
+	if !found.HasSameServers(previous) {
 		m.lines = loglimit.Limiter{Period: mismatchLogEvery}
 	}
 	if m.lines.AllowAt(e.lastTick) {

@@ -58,7 +58,7 @@ func (e *Engine) wantedMode() state.Mode {
 		return state.Closed
 	}
 	if !e.canServe() {
-		if e.servesReadOnly() {
+		if e.shouldServeReadOnly() {
 			return state.ReadOnly
 		}
 		return state.Closed
@@ -91,9 +91,9 @@ func (e *Engine) canServe() bool {
 	return !e.WasRemoved() || e.host.Now() < e.members.servesUntil
 }
 
-// servesReadOnly reports whether to accept read-only clients: there has been no leader for a while, and this
+// shouldServeReadOnly reports whether to accept read-only clients: there has been no leader for a while, and this
 // server has data and is still a member of its cluster.
-func (e *Engine) servesReadOnly() bool {
+func (e *Engine) shouldServeReadOnly() bool {
 	if e.opt.ReadOnlyAfter <= 0 || e.WasRemoved() || e.whyReplaced() != "" {
 		return false
 	}

@@ -12,7 +12,7 @@ import (
 // goroutine may call it.
 func (e *Engine) whyTableIsOutdated() string {
 	var caller string
-	e.members.roster.use(func(r *roster.Roster) { caller = r.UnknownPeerAddress() })
+	e.members.roster.withLock(func(r *roster.Roster) { caller = r.UnknownClusterCallerAddress() })
 	if caller == "" {
 		return ""
 	}

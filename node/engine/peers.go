@@ -20,7 +20,7 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 	for i := range rd.Election {
 		o := &rd.Election[i]
 		if o.M.Kind == election.Heartbeat {
-			e.addHeartbeatTimes(o.To, &o.M)
+			e.addTimingAndDiskStats(o.To, &o.M)
 		}
 		e.peers.SendElection(o.To, &o.M)
 	}
@@ -39,9 +39,9 @@ func (e *Engine) sendAll(rd *replica.Ready) {
 	}
 }
 
-// keepConnectionsOpen keeps an observer connected to the other observers, which get no heartbeats from it
+// sendObserverKeepAlives keeps an observer connected to the other observers, which get no heartbeats from it
 // (rule observers-ignore-each-other).
-func (e *Engine) keepConnectionsOpen() {
+func (e *Engine) sendObserverKeepAlives() {
 	if e.replica.Core().Voter() {
 		return
 	}
@@ -59,7 +59,7 @@ func (e *Engine) sendOn(id zab.LinkID, messages []zab.Outbound) {
 			e.sendBuffer = append(e.sendBuffer, messages[i].M)
 		}
 	}
-	if e.IsBusy() {
+	if e.HasDiskBacklog() {
 		e.peers.Send(id, e.sendBuffer)
 	} else {
 		e.peers.SendNow(id, e.sendBuffer)
@@ -115,19 +115,19 @@ func (e *Engine) OnMessages(id zab.LinkID, m []*zab.Message) {
 	e.wake(true)
 }
 
-// noPeers is the transport of a standalone server.
-type noPeers struct{}
+// noopTransport is the transport of a standalone server.
+type noopTransport struct{}
 
-func (noPeers) SendElection(zxid.ServerID, *election.Message) {}
-func (noPeers) Send(zab.LinkID, []zab.Message)                {}
-func (noPeers) SendNow(zab.LinkID, []zab.Message)             {}
-func (noPeers) Dial(zxid.ServerID)                            {}
-func (noPeers) CloseLink(zab.LinkID)                          {}
-func (noPeers) Peers() []addressing.Contact                   { return nil }
-func (noPeers) SetPeers([]addressing.Contact)                 {}
-func (noPeers) SendKeepAlive(zxid.ServerID)                   {}
-func (noPeers) IsConnected(zxid.ServerID) bool                { return false }
+func (noopTransport) SendElection(zxid.ServerID, *election.Message) {}
+func (noopTransport) Send(zab.LinkID, []zab.Message)                {}
+func (noopTransport) SendNow(zab.LinkID, []zab.Message)             {}
+func (noopTransport) Dial(zxid.ServerID)                            {}
+func (noopTransport) CloseLink(zab.LinkID)                          {}
+func (noopTransport) Peers() []addressing.Contact                   { return nil }
+func (noopTransport) SetPeers([]addressing.Contact)                 {}
+func (noopTransport) SendKeepAlive(zxid.ServerID)                   {}
+func (noopTransport) IsConnected(zxid.ServerID) bool                { return false }
 
-func (noPeers) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, _ io.ReaderAt, _ int64, done func(error)) {
+func (noopTransport) SendSnapshot(_ zab.LinkID, _ zxid.Zxid, _ io.ReaderAt, _ int64, done func(error)) {
 	done(nil)
 }

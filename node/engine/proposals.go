@@ -49,8 +49,8 @@ func (a *acks) forget(server zxid.ServerID) {
 	delete(a.byServer, server)
 }
 
-// countBatch counts the records of a batch.
-func (p *Proposals) countBatch(ops []zab.PersistOp) {
+// recordProposalSizes counts the records of a batch.
+func (p *Proposals) recordProposalSizes(ops []zab.PersistOp) {
 	var count, last int64
 	shortest := p.Least.Load()
 	longest := p.Longest.Load()
@@ -101,7 +101,7 @@ func (e *Engine) observeProposals(persist []zab.PersistOp) {
 	if len(persist) == 0 {
 		return
 	}
-	e.Counters.Proposals.countBatch(persist)
+	e.Counters.Proposals.recordProposalSizes(persist)
 	if e.timedBatch.last == 0 && core.Last() > core.Committed() {
 		e.startAckTimer(core)
 	}

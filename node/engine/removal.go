@@ -51,12 +51,12 @@ func (w *logWriter) mustWaitForPurge() bool {
 	if !w.isPurging() {
 		return false
 	}
-	_, bytes := sizeOf(w.ops)
+	_, bytes := countRecordsAndBytes(w.ops)
 	return w.e.disk.LogCounts().Bytes+int64(bytes) > w.verifier.loggedBytesMax
 }
 
-// beginPurge starts a removal, unless one is running. It returns false if nothing can be removed now.
-func (w *logWriter) beginPurge() bool {
+// beginEmergencyPurge starts a removal, unless one is running. It returns false if nothing can be removed now.
+func (w *logWriter) beginEmergencyPurge() bool {
 	if w.isPurging() {
 		return true
 	}
@@ -79,8 +79,8 @@ func (w *logWriter) beginPurge() bool {
 	return true
 }
 
-// finishPurge removes the files if the verifier has ended, and reports whether it has ended.
-func (w *logWriter) finishPurge() bool {
+// finishPurgeIfVerified removes the files if the verifier has ended, and reports whether it has ended.
+func (w *logWriter) finishPurgeIfVerified() bool {
 	if !w.isPurging() || !w.verifier.ended.Load() {
 		return false
 	}
@@ -93,7 +93,7 @@ func (w *logWriter) finishPurge() bool {
 	if removed {
 		e.opt.Log.Warn().EmbedObject(diagnosis.DiskLow).Stringer("log_after", base).Str("setting", "snapshots_kept").
 			Msg("the disk is full, so the oldest snapshot or log was removed, although the settings would keep it")
-		e.Post(e.retrySnapshot)
+		e.Post(e.retrySnapshotAfterSpaceFreed)
 	}
 	if err != nil {
 		w.onPurgeFailed(err)
@@ -105,10 +105,10 @@ func (w *logWriter) finishPurge() bool {
 }
 
 func (w *logWriter) onPurgeFailed(err error) {
-	w.removalRetry.failed(w.e.host.Now(), removalRetryMin, removalRetryMax)
+	w.removalRetry.recordFailure(w.e.host.Now(), removalRetryMin, removalRetryMax)
 	if errors.Is(err, disk.ErrTwoHistories) {
 		w.e.opt.Fail(fatalDiskError(err))
-	} else if w.removalRetry.worthLogging() {
+	} else if w.removalRetry.shouldLogFailure() {
 		w.e.opt.Log.Warn().Err(err).Msg("the disk is full, and old files could not be removed")
 	}
 }
@@ -117,13 +117,13 @@ func (w *logWriter) onPurgeFailed(err error) {
 func (w *logWriter) removeUnusedFile() bool {
 	dropped := w.e.disk.RemoveOneUnusedFile()
 	if dropped {
-		w.e.Post(w.e.retrySnapshot)
+		w.e.Post(w.e.retrySnapshotAfterSpaceFreed)
 	}
 	return dropped
 }
 
-// removeUnusedFileForLog ends no transfer for a log on a disk of its own. The log has used up its own spare files by the time it
+// removeUnusedFileIfDiskShared ends no transfer for a log on a disk of its own. The log has used up its own spare files by the time it
 // lacks space.
-func (w *logWriter) removeUnusedFileForLog() bool {
+func (w *logWriter) removeUnusedFileIfDiskShared() bool {
 	return w.e.disk.SpaceGauge().SharesDisk() && w.removeUnusedFile()
 }

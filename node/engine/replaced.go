@@ -30,8 +30,8 @@ const voteMoved = "this server was replaced: another data directory has its vote
 // started. The transport sends it in hellos. Any goroutine may call it.
 func (e *Engine) LastConfigZxidAsVoter() zxid.Zxid { return zxid.Zxid(e.members.vote.asOf.Load()) }
 
-// checkOwnVote checks which data directory has the vote for this server's number in the committed configuration.
-func (e *Engine) checkOwnVote() {
+// updateReplacedStatus checks which data directory has the vote for this server's number in the committed configuration.
+func (e *Engine) updateReplacedStatus() {
 	vote := &e.members.vote
 	core := e.replica.Core()
 	var votingDirectory zab.Incarnation
@@ -57,7 +57,7 @@ func (e *Engine) checkOwnVote() {
 // noteRefusalAsReplaced is called when a hello was refused. It records the refusal if it says that this server was replaced.
 func (e *Engine) noteRefusalAsReplaced(h *peer.Hello) {
 	var replaced bool
-	e.members.roster.use(func(r *roster.Roster) { replaced = r.RefusedAsReplaced(h.Cluster, h.Refused) })
+	e.members.roster.withLock(func(r *roster.Roster) { replaced = r.RefusedAsReplaced(h.Cluster, h.Refused) })
 	if replaced {
 		e.members.vote.refusal = refusal.Summary(h.Refused)
 	}
@@ -71,10 +71,10 @@ func (e *Engine) whyReplaced() string {
 	return e.members.vote.refusal
 }
 
-// replacedMachines returns an observation for each replaced machine that keeps calling this server. Any goroutine may call it.
-func (e *Engine) replacedMachines() (all []diagnosis.Observation) {
+// replacedMachineProblems returns an observation for each replaced machine that keeps calling this server. Any goroutine may call it.
+func (e *Engine) replacedMachineProblems() (all []diagnosis.Observation) {
 	var machines []string
-	e.members.roster.use(func(r *roster.Roster) { machines = r.ReplacedMachines() })
+	e.members.roster.withLock(func(r *roster.Roster) { machines = r.ReplacedMachines() })
 	for _, evidence := range machines {
 		all = append(all, diagnosis.Observation{Code: diagnosis.ReplacedRuns, Evidence: evidence})
 	}

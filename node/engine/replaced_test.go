@@ -15,7 +15,7 @@ func TestReplacedServerServesNoClients(t *testing.T) {
 	// The configuration of a single server cannot change, so the engine gets another data directory instead.
 	modeWith := func(directory zab.Incarnation) state.Mode {
 		m.e.opt.Replica.Zab.Incarnation = directory
-		m.e.checkOwnVote()
+		m.e.updateReplacedStatus()
 		m.run(3 * time.Second)
 		return m.state.Mode()
 	}

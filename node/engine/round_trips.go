@@ -9,14 +9,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// addHeartbeatTimes adds timestamps to a heartbeat, with which both servers measure their round trip. It also adds the speed
+// addTimingAndDiskStats adds timestamps to a heartbeat, with which both servers measure their round trip. It also adds the speed
 // and the space of the disk.
-func (e *Engine) addHeartbeatTimes(to zxid.ServerID, m *election.Message) {
+func (e *Engine) addTimingAndDiskStats(to zxid.ServerID, m *election.Message) {
 	now := e.host.Now()
 	m.Sent = int64(now)
 	m.SyncTime = int64(e.fsyncTime.Get())
-	m.TreeRoom = e.disk.SpaceGauge().TreeBytesMax()
-	e.members.roster.use(func(r *roster.Roster) { m.Echo = int64(r.HeartbeatEcho(to, roster.Nanos(now))) })
+	m.TreeRoom = e.disk.SpaceGauge().EnforcedTreeLimitBytes()
+	e.members.roster.withLock(func(r *roster.Roster) { m.Echo = int64(r.HeartbeatEcho(to, roster.Nanos(now))) })
 }
 
 // measureRoundTrip reads the times of a heartbeat. It ignores one that has none.
@@ -26,7 +26,7 @@ func (e *Engine) measureRoundTrip(m *election.Message, arrived time.Duration) {
 	}
 	var mean roster.Nanos
 	var measured bool
-	e.members.roster.use(func(r *roster.Roster) {
+	e.members.roster.withLock(func(r *roster.Roster) {
 		mean, measured = r.ObserveHeartbeat(m.From, roster.Nanos(m.Sent), roster.Nanos(m.Echo), roster.Nanos(arrived))
 	})
 	if measured {
@@ -38,7 +38,7 @@ func (e *Engine) measureRoundTrip(m *election.Message, arrived time.Duration) {
 // RoundTrip returns the recent round trip to a server, or 0 if it is not known.
 func (e *Engine) RoundTrip(id zxid.ServerID) (took time.Duration) {
 	now := roster.Nanos(e.host.Now())
-	e.members.roster.use(func(r *roster.Roster) { took = time.Duration(r.RoundTrip(id, now)) })
+	e.members.roster.withLock(func(r *roster.Roster) { took = time.Duration(r.RoundTrip(id, now)) })
 	return took
 }
 
@@ -48,6 +48,6 @@ func (e *Engine) updateIdleWriteLatency() {
 	core := e.replica.Core()
 	if members := core.Configuration(); members != nil {
 		leader, _ := core.Leader()
-		e.state.IdleWriteLatency().Set(e.distances.EstimateWriteLatency(members, e.opt.Self.ID, leader, e.fsyncTime.Get(), e.lastTick))
+		e.state.IdleWriteLatency().SetEstimate(e.distances.EstimateWriteLatency(members, e.opt.Self.ID, leader, e.fsyncTime.Get(), e.lastTick))
 	}
 }

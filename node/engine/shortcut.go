@@ -17,8 +17,8 @@ const (
 	longLogBytesMin  = 32 << 20
 )
 
-// snapshotInsteadOfDiff implements zab.Options.Shortcut.
-func (e *Engine) snapshotInsteadOfDiff(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
+// snapshotZxidIfLogTooLong implements zab.Options.Shortcut.
+func (e *Engine) snapshotZxidIfLogTooLong(to zxid.ServerID, shared zxid.Zxid) zxid.Zxid {
 	if to < roster.FirstTransientID && e.snapshotTransfersKeepFailing(to) {
 		// Send the log instead. The other server may have no space for a snapshot. Also, if the link breaks, that
 		// server keeps the records that it has received so far.
@@ -32,7 +32,7 @@ func (e *Engine) snapshotInsteadOfDiff(to zxid.ServerID, shared zxid.Zxid) zxid.
 		return 0
 	}
 
-	z := e.disk.NewestSnapshot()
+	z := e.disk.NewestSnapshotIfIntact()
 	// Write no new snapshot during an election, because the whole cluster would wait for it.
 	mayWrite := snapshots.neededRetry.failures == 0 && e.replica.Core().Serving()
 	if mayWrite && snapshots.writer != nil && e.disk.LogBytesAfter(z) > long {
@@ -56,12 +56,12 @@ func (e *Engine) snapshotTransfersKeepFailing(to zxid.ServerID) bool {
 	return retry.failures > 1 && e.host.Now() < retry.at+transferRetryMax
 }
 
-// fallBackToDiff is called when a snapshot could not be written. It closes the links of the servers that wait for
+// closeLinksAwaitingNewSnapshot is called when a snapshot could not be written. It closes the links of the servers that wait for
 // that snapshot. They reconnect, and then get the snapshot and the log that are on the disk.
-func (e *Engine) fallBackToDiff() {
+func (e *Engine) closeLinksAwaitingNewSnapshot() {
 	core := e.replica.Core()
 	for _, r := range e.sending.waiting {
-		if core.OldestSnapshotFor(r.link) > max(core.Base(), e.disk.NewestSnapshot()) {
+		if core.OldestSnapshotFor(r.link) > max(core.Base(), e.disk.NewestSnapshotIfIntact()) {
 			e.peers.CloseLink(r.link)
 		}
 	}

@@ -34,40 +34,40 @@ func (m *machine) logMegabytes(n int) {
 func TestShortcut(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
 	now := m.state.Applied()
-	require.Equal(t, now, m.e.snapshotInsteadOfDiff(2, 0), "an empty server")
-	require.Equal(t, now, m.e.snapshotInsteadOfDiff(roster.FirstTransientID, 0), "a new backup")
+	require.Equal(t, now, m.e.snapshotZxidIfLogTooLong(2, 0), "an empty server")
+	require.Equal(t, now, m.e.snapshotZxidIfLogTooLong(roster.FirstTransientID, 0), "a new backup")
 
-	m.e.Post(m.e.requestSnapshot)
+	m.e.Post(m.e.startSnapshotUnlessBackingOff)
 	m.run(time.Second)
 	m.logMegabytes(2)
-	require.Equal(t, now, m.e.snapshotInsteadOfDiff(2, 0), "the snapshot has a short tail")
+	require.Equal(t, now, m.e.snapshotZxidIfLogTooLong(2, 0), "the snapshot has a short tail")
 	m.logMegabytes(3)
-	require.Equal(t, m.state.Applied(), m.e.snapshotInsteadOfDiff(2, 0), "the snapshot has a long tail")
+	require.Equal(t, m.state.Applied(), m.e.snapshotZxidIfLogTooLong(2, 0), "the snapshot has a long tail")
 }
 
 func TestLogIsSentIfSnapshotsDoNotArrive(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
 	m.e.onSnapshotTransferEnded(2, syscall.EPIPE)
-	require.NotZero(t, m.e.snapshotInsteadOfDiff(2, 0))
+	require.NotZero(t, m.e.snapshotZxidIfLogTooLong(2, 0))
 	m.e.onSnapshotTransferEnded(2, syscall.EPIPE)
-	require.Zero(t, m.e.snapshotInsteadOfDiff(2, 0))
-	require.NotZero(t, m.e.snapshotInsteadOfDiff(3, 0), "another server")
+	require.Zero(t, m.e.snapshotZxidIfLogTooLong(2, 0))
+	require.NotZero(t, m.e.snapshotZxidIfLogTooLong(3, 0), "another server")
 	m.run(2 * transferRetryMax)
-	require.NotZero(t, m.e.snapshotInsteadOfDiff(2, 0), "much later")
+	require.NotZero(t, m.e.snapshotZxidIfLogTooLong(2, 0), "much later")
 }
 
 func TestElectionWaitsForNoNewSnapshot(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
 	m.e.replica.Core().Leave("a test")
-	require.Zero(t, m.e.snapshotInsteadOfDiff(2, 0))
+	require.Zero(t, m.e.snapshotZxidIfLogTooLong(2, 0))
 }
 
 func TestShortcutDoesNotTrimAWantedLog(t *testing.T) {
 	m := bootWithLongLog(t, vfs.NewMemory())
 	m.e.opt.WantedLogBytes = 6 << 20
-	require.Zero(t, m.e.snapshotInsteadOfDiff(roster.FirstTransientID, 0))
+	require.Zero(t, m.e.snapshotZxidIfLogTooLong(roster.FirstTransientID, 0))
 	m.logMegabytes(2)
-	require.Equal(t, m.state.Applied(), m.e.snapshotInsteadOfDiff(roster.FirstTransientID, 0))
+	require.Equal(t, m.state.Applied(), m.e.snapshotZxidIfLogTooLong(roster.FirstTransientID, 0))
 }
 
 func TestLogIsSentIfNoSnapshotCanBeWritten(t *testing.T) {

@@ -19,10 +19,10 @@ type snapshotSink struct {
 
 // SnapshotBegin implements peer.Handler.
 func (e *Engine) SnapshotBegin(id zab.LinkID, z zxid.Zxid, size int64) (peer.SnapshotSink, error) {
-	receiver, err := e.disk.ReceiveSnapshot(z, size)
+	receiver, err := e.disk.NewSnapshotReceiver(z, size)
 	if err != nil {
 		e.requestSpaceForIncomingSnapshot(size, err)
-		return nil, e.logSnapshotReceiveError(err)
+		return nil, e.handleSnapshotReceiveError(err)
 	}
 	e.Post(func() { e.disconnectHeldClients(holdEndBySnapshot) }) // the clients need not wait for the whole transfer
 	return &snapshotSink{e: e, id: id, size: size, receiver: receiver}, nil
@@ -31,7 +31,7 @@ func (e *Engine) SnapshotBegin(id zab.LinkID, z zxid.Zxid, size int64) (peer.Sna
 func (s *snapshotSink) Write(p []byte) (int, error) {
 	n, err := s.receiver.Write(p)
 	s.e.requestSpaceForIncomingSnapshot(s.size, err)
-	return n, s.e.logSnapshotReceiveError(err)
+	return n, s.e.handleSnapshotReceiveError(err)
 }
 
 // Finish verifies the file and adds it to this server's snapshots, unless it lacks this server's writes. The
@@ -40,7 +40,7 @@ func (s *snapshotSink) Finish() error {
 	arrived, received, err := s.e.disk.ReadReceivedSnapshot(s.receiver)
 	if err != nil {
 		s.Abort()
-		return s.e.logSnapshotReceiveError(err)
+		return s.e.handleSnapshotReceiveError(err)
 	}
 	if s.e.snapshotLacksAppliedWrites(arrived) {
 		s.Abort()
@@ -49,7 +49,7 @@ func (s *snapshotSink) Finish() error {
 		return nil
 	}
 	if err := s.e.disk.StoreReceivedSnapshot(s.receiver); err != nil {
-		return s.e.logSnapshotReceiveError(err)
+		return s.e.handleSnapshotReceiveError(err)
 	}
 	s.e.Post(func() {
 		s.e.traceSnapshot(s.e.serverOfLink[s.id], s.e.opt.Self.ID, arrived.Zxid)
@@ -66,9 +66,9 @@ func (s *snapshotSink) Resume(id zab.LinkID) { s.id = id }
 
 func (s *snapshotSink) Abort() { _ = s.receiver.Abort() }
 
-// logSnapshotReceiveError logs why this server could not store a snapshot, and returns err, which may be nil. The sender slows
+// handleSnapshotReceiveError logs why this server could not store a snapshot, and returns err, which may be nil. The sender slows
 // down its attempts. Any goroutine may call it.
-func (e *Engine) logSnapshotReceiveError(err error) error {
+func (e *Engine) handleSnapshotReceiveError(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -77,7 +77,7 @@ func (e *Engine) logSnapshotReceiveError(err error) error {
 	e.Post(func() {
 		failures := &e.snapshots.receiveFailures
 		failures.failures++
-		if failures.worthLogging() {
+		if failures.shouldLogFailure() {
 			e.opt.Log.Error().Err(err).Int("failures", failures.failures).Msg("could not store a snapshot from another server")
 		}
 	})
@@ -99,7 +99,7 @@ func (e *Engine) installSnapshot(link zab.LinkID, seq uint64) {
 	e.replica.InstallSnapshot(arrived)
 	e.state.Replace(arrived)
 	e.state.Unlock()
-	e.snapshots.covered = e.replaySize()
+	e.snapshots.covered = e.logSizeSinceStart()
 	e.snapshots.receiveFailures = backoff{}
 	e.space.snapshot.Store(false)
 	e.opt.Log.Info().Stringer("zxid", arrived.Zxid).Int("znodes", arrived.Tree.NodeCount()).

@@ -38,9 +38,9 @@ const (
 	leadershipTransferEvery = 5 * time.Minute
 )
 
-// sendSnapshot sends a snapshot on a link, as soon as there is an undamaged one that is recent enough for the log to
+// queueSnapshotTransfer sends a snapshot on a link, as soon as there is an undamaged one that is recent enough for the log to
 // continue from it.
-func (e *Engine) sendSnapshot(id zab.LinkID) {
+func (e *Engine) queueSnapshotTransfer(id zab.LinkID) {
 	e.sending.waiting = append(e.sending.waiting, snapshotRecipient{id, e.serverOfLink[id]})
 	e.advanceSnapshotTransfers(0)
 }
@@ -56,17 +56,17 @@ func (e *Engine) advanceSnapshotTransfers(verified zxid.Zxid) {
 	if !slices.ContainsFunc(sending.waiting, due) {
 		return
 	}
-	z := e.disk.NewestSnapshot()
+	z := e.disk.NewestSnapshotIfIntact()
 	ready := func(r snapshotRecipient) bool { return due(r) && e.isSnapshotRecentEnough(z, r) }
 	if !slices.ContainsFunc(sending.waiting, ready) {
-		e.requestSnapshot()
+		e.startSnapshotUnlessBackingOff()
 		if e.snapshots.writer != nil {
 			e.snapshots.writer.urgent.Store(true)
 		}
 		return
 	}
 	if z != verified {
-		e.checkSnapshot(z)
+		e.verifySnapshotBeforeSending(z)
 		return
 	}
 	for _, r := range sending.waiting {
@@ -83,8 +83,8 @@ func (e *Engine) isSnapshotRecentEnough(z zxid.Zxid, r snapshotRecipient) bool {
 	return z != 0 && z >= e.replica.Core().OldestSnapshotFor(r.link)
 }
 
-// checkSnapshot reads a snapshot to find damage, unless such a check is running, and then serves the recipients.
-func (e *Engine) checkSnapshot(z zxid.Zxid) {
+// verifySnapshotBeforeSending reads a snapshot to find damage, unless such a check is running, and then serves the recipients.
+func (e *Engine) verifySnapshotBeforeSending(z zxid.Zxid) {
 	if e.sending.checking {
 		return
 	}
@@ -106,7 +106,7 @@ type snapshotOpener struct {
 
 func (w *snapshotOpener) Step() worker.Next {
 	e := w.e
-	z, raw, err := e.disk.OpenSnapshot()
+	z, raw, err := e.disk.OpenNewestSnapshot()
 	if err != nil {
 		e.ShedIfExhausted(err)
 		e.Post(func() {
@@ -152,8 +152,8 @@ func (o *openedSnapshots) remove(file *snapshot.Raw) {
 	o.files = slices.DeleteFunc(o.files, func(f *snapshot.Raw) bool { return f == file })
 }
 
-// finish returns the files that the event loop will never take, and refuses further ones.
-func (o *openedSnapshots) finish() []*snapshot.Raw {
+// takeAllAndRefuseMore returns the files that the event loop will never take, and refuses further ones.
+func (o *openedSnapshots) takeAllAndRefuseMore() []*snapshot.Raw {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.loopEnded = true
@@ -166,7 +166,7 @@ func (o *openedSnapshots) finish() []*snapshot.Raw {
 // log may have been trimmed past the snapshot. Then advanceSnapshotTransfers decides again.
 func (e *Engine) startSnapshotTransfer(r snapshotRecipient, z zxid.Zxid, raw *snapshot.Raw) {
 	if !e.sending.awaits(r.link) || !e.isSnapshotRecentEnough(z, r) {
-		e.closeLater(raw)
+		e.closeInBackground(raw)
 		e.sending.waiting = append(e.sending.waiting, r)
 		return
 	}
@@ -178,8 +178,8 @@ func (e *Engine) startSnapshotTransfer(r snapshotRecipient, z zxid.Zxid, raw *sn
 	e.replica.Core().SnapshotSent(r.link, z)
 }
 
-// closeLater closes a file on a worker of its own, because closing a file may block.
-func (e *Engine) closeLater(file io.Closer) { e.host.Start("snapshot closer", closer{file}) }
+// closeInBackground closes a file on a worker of its own, because closing a file may block.
+func (e *Engine) closeInBackground(file io.Closer) { e.host.Start("snapshot closer", closer{file}) }
 
 type closer struct{ file io.Closer }
 
@@ -191,13 +191,13 @@ func (w closer) Step() worker.Next {
 // snapshotTransferBackoff returns when a server may get a snapshot again.
 func (e *Engine) snapshotTransferBackoff(to zxid.ServerID) backoff {
 	var t roster.SnapshotRetry
-	e.members.roster.use(func(r *roster.Roster) { t = r.SnapshotRetryFor(to) })
+	e.members.roster.withLock(func(r *roster.Roster) { t = r.SnapshotRetryFor(to) })
 	return backoff{failures: t.Failures, at: time.Duration(t.Next)}
 }
 
 func (e *Engine) setSnapshotTransferBackoff(to zxid.ServerID, next backoff) {
 	t := roster.SnapshotRetry{Failures: next.failures, Next: roster.Nanos(next.at)}
-	e.members.roster.use(func(r *roster.Roster) { r.SetSnapshotRetry(to, t) })
+	e.members.roster.withLock(func(r *roster.Roster) { r.SetSnapshotRetry(to, t) })
 }
 
 func (e *Engine) onSnapshotTransferEnded(to zxid.ServerID, err error) {
@@ -206,9 +206,9 @@ func (e *Engine) onSnapshotTransferEnded(to zxid.ServerID, err error) {
 		return
 	}
 	next := e.snapshotTransferBackoff(to)
-	next.failed(e.host.Now(), transferRetryMin, transferRetryMax)
+	next.recordFailure(e.host.Now(), transferRetryMin, transferRetryMax)
 	e.setSnapshotTransferBackoff(to, next)
-	if next.worthLogging() {
+	if next.shouldLogFailure() {
 		e.opt.Log.Warn().Err(err).Uint32("server", uint32(to)).Int("failures", next.failures).
 			Msg("a snapshot was not sent to its end; if that goes on, see the other server's log")
 	}

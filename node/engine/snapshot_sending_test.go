@@ -21,11 +21,11 @@ func TestSnapshotIsClosedAfterTheLoopEnds(t *testing.T) {
 			fsys.closed = 0
 
 			if loopEndsFirst {
-				m.e.FinishDiskWork()
+				m.e.BeginWorkerShutdown()
 			}
 			(&snapshotOpener{e: m.e, to: snapshotRecipient{link: 7}}).Step()
 			if !loopEndsFirst {
-				m.e.FinishDiskWork()
+				m.e.BeginWorkerShutdown()
 			}
 			for _, w := range m.workers {
 				w.Step()

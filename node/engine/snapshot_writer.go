@@ -58,7 +58,7 @@ func (w *snapshotWriter) Step() worker.Next {
 		}
 		return worker.Next{State: worker.Parked, At: start + logLagRetry}
 	}
-	done, err := s.Write()
+	done, err := s.WriteStep()
 	if done || err != nil {
 		w.end(err)
 		return worker.Next{State: worker.Done}
@@ -86,5 +86,5 @@ func (w *snapshotWriter) end(err error) {
 		err = errors.Join(err, w.snapshot.Abort())
 	}
 	w.e.Counters.Snapshot.Observe(w.e.host.Now() - w.began)
-	w.e.Post(func() { w.e.snapshotDone(w.snapshot.Zxid(), w.digest, err) })
+	w.e.Post(func() { w.e.onSnapshotWriterDone(w.snapshot.Zxid(), w.digest, err) })
 }

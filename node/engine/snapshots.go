@@ -61,9 +61,9 @@ type logSize struct {
 	transactions int64
 }
 
-// replaySize returns how much log a restart would have to replay if no snapshot had been written since this server
+// logSizeSinceStart returns how much log a restart would have to replay if no snapshot had been written since this server
 // started.
-func (e *Engine) replaySize() logSize {
+func (e *Engine) logSizeSinceStart() logSize {
 	snapshots := &e.snapshots
 	snapshots.multiSteps += e.state.Current().TakeMultiOpCount()
 	logged := logSize{LogCounts: e.disk.LogCounts()}
@@ -75,7 +75,7 @@ func (e *Engine) replaySize() logSize {
 // snapshotIfDue starts a snapshot if enough was logged since the last one.
 func (e *Engine) snapshotIfDue() {
 	snapshots := &e.snapshots
-	logged := e.replaySize()
+	logged := e.logSizeSinceStart()
 	if snapshots.writer != nil {
 		// A restart also replays what is logged while the snapshot is written, so that must not become too much.
 		records := logged.Records - snapshots.writer.covers.Records
@@ -97,8 +97,9 @@ func (e *Engine) snapshotIfDue() {
 	}
 }
 
-// retrySnapshot ends the wait after a snapshot that did not fit, because space has become free. The log could otherwise take it.
-func (e *Engine) retrySnapshot() {
+// retrySnapshotAfterSpaceFreed ends the wait after a snapshot that did not fit, because space has become free. The log could
+// otherwise take it.
+func (e *Engine) retrySnapshotAfterSpaceFreed() {
 	if snapshots := &e.snapshots; snapshots.tooLarge > 0 {
 		snapshots.retryAt = 0
 		snapshots.neededRetry.at = 0
@@ -118,18 +119,18 @@ const failuresToReport = 2
 // neither once no snapshot is due.
 func (e *Engine) retryAndReportFailedSnapshots() {
 	snapshots := &e.snapshots
-	if snapshots.failure == nil || !e.snapshotDue(e.replaySize(), false) {
+	if snapshots.failure == nil || !e.snapshotDue(e.logSizeSinceStart(), false) {
 		e.health.snapshotFailure.Store(nil)
 		return
 	}
 	if snapshots.neededRetry.failures >= failuresToReport {
-		e.health.snapshotFailure.Store(new(describeFailures(snapshots.neededRetry.failures, snapshots.failure)))
+		e.health.snapshotFailure.Store(new(describeSnapshotFailures(snapshots.neededRetry.failures, snapshots.failure)))
 	}
 	e.snapshotIfDue()
 }
 
-// describeFailures leaves out the names of files, because anyone may read the result.
-func describeFailures(count int, last error) string {
+// describeSnapshotFailures leaves out the names of files, because anyone may read the result.
+func describeSnapshotFailures(count int, last error) string {
 	cause := "see its log"
 	if failed, ok := errors.AsType[*fs.PathError](last); ok {
 		cause = failed.Err.Error()
@@ -188,14 +189,14 @@ func (e *Engine) snapshotIfQuiet() {
 	if snapshots.writer != nil || snapshots.neededRetry.failures > 0 {
 		return // after a failure, only a snapshot that is due is worth another attempt
 	}
-	if e.snapshotDue(e.replaySize(), true) {
+	if e.snapshotDue(e.logSizeSinceStart(), true) {
 		e.startSnapshot()
 	}
 }
 
-// requestSnapshot starts a snapshot for a follower or in place of damaged files, unless one is being written or has just
+// startSnapshotUnlessBackingOff starts a snapshot for a follower or in place of damaged files, unless one is being written or has just
 // failed.
-func (e *Engine) requestSnapshot() {
+func (e *Engine) startSnapshotUnlessBackingOff() {
 	if snapshots := &e.snapshots; snapshots.writer == nil && e.host.Now() >= snapshots.neededRetry.at {
 		e.startSnapshot()
 	}
@@ -206,7 +207,7 @@ func (e *Engine) startSnapshot() {
 	if e.state.Current().Zxid == 0 {
 		return // records can be logged long before the first one is applied, and until then there is nothing to save
 	}
-	writer := e.beginSnapshot()
+	writer := e.prepareSnapshotWriter()
 	if writer.reservation == 0 {
 		e.host.Start("snapshot writer", writer)
 	} else {
@@ -217,13 +218,13 @@ func (e *Engine) startSnapshot() {
 // restartWaitingSnapshot replaces a snapshot that has waited for a removal by one of the current state.
 func (e *Engine) restartWaitingSnapshot() {
 	urgent := e.snapshots.writer.urgent.Load()
-	writer := e.beginSnapshot()
+	writer := e.prepareSnapshotWriter()
 	writer.urgent.Store(urgent)
 	e.requestSnapshotPreallocation(writer)
 }
 
-// beginSnapshot takes the image, and returns the worker that will write it.
-func (e *Engine) beginSnapshot() *snapshotWriter {
+// prepareSnapshotWriter takes the image, and returns the worker that will write it.
+func (e *Engine) prepareSnapshotWriter() *snapshotWriter {
 	snapshots := &e.snapshots
 	snapshots.jitter = 0
 	e.state.Lock()
@@ -234,7 +235,7 @@ func (e *Engine) beginSnapshot() *snapshotWriter {
 		snapshot: e.disk.BeginSnapshot(e.state.Current()),
 		digest:   t.Digest(),
 		began:    e.host.Now(),
-		covers:   e.replaySize(),
+		covers:   e.logSizeSinceStart(),
 
 		treeBytes:   t.Bytes(),
 		reservation: e.disk.SpaceGauge().SnapshotPreallocationBytes(t.Bytes()),
@@ -246,11 +247,11 @@ func (e *Engine) beginSnapshot() *snapshotWriter {
 // RecordsSinceSnapshot returns how many records were logged since the newest snapshot began, with a multi counted by its steps.
 // The event loop must not step at the same time.
 func (e *Engine) RecordsSinceSnapshot() int64 {
-	return e.replaySize().Records - e.snapshots.covered.Records
+	return e.logSizeSinceStart().Records - e.snapshots.covered.Records
 }
 
-// snapshotDone handles the result of the snapshot writer.
-func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
+// onSnapshotWriterDone handles the result of the snapshot writer.
+func (e *Engine) onSnapshotWriterDone(z zxid.Zxid, digest uint64, err error) {
 	snapshots := &e.snapshots
 	writer := snapshots.writer
 	snapshots.writer = nil
@@ -261,13 +262,13 @@ func (e *Engine) snapshotDone(z zxid.Zxid, digest uint64, err error) {
 		e.opt.Log.Error().Err(err).Stringer("zxid", z).Msg("could not write a snapshot; the last good one is kept")
 		snapshots.retryAt = e.host.Now() + snapshotRetry
 		e.ShedIfExhausted(err) // frees file descriptors if the server has run out of them
-		snapshots.neededRetry.failed(e.host.Now(), time.Second, snapshotRetry)
+		snapshots.neededRetry.recordFailure(e.host.Now(), time.Second, snapshotRetry)
 		if (vfs.IsDiskFull(err) || errors.Is(err, errLogNeedsSpace)) && e.disk.SpaceGauge().ProtectionEnabled() {
 			snapshots.retryAt = snapshots.neededRetry.at // in the meantime, the log takes the space that is left
 			snapshots.tooLarge = writer.treeBytes
-			e.requestPurge()
+			e.requestEmergencyPurge()
 		}
-		e.fallBackToDiff()
+		e.closeLinksAwaitingNewSnapshot()
 		if snapshots.neededRetry.failures > 1 {
 			e.stepDownIfSnapshotsFail()
 		}

@@ -56,7 +56,7 @@ func TestFailedSnapshotIsRetriedRarely(t *testing.T) {
 func TestNoSnapshotBeforeTheFirstRecord(t *testing.T) {
 	snapshots := 0
 	m := bootMachine(t, countingSnapshots(&snapshots, nil), nil, tableRow(1), tableRow(2), tableRow(3))
-	m.e.Post(m.e.requestSnapshot)
+	m.e.Post(m.e.startSnapshotUnlessBackingOff)
 	m.run(time.Second)
 	if snapshots != 0 {
 		t.Errorf("%d snapshots on a server that has applied nothing, want none", snapshots)
@@ -118,7 +118,7 @@ func TestQuietPeriodStartsSnapshotEarly(t *testing.T) {
 	m.run(time.Second)
 	m.create(nodes)
 	m.run(TickEvery)
-	m.e.Post(m.e.requestSnapshot)
+	m.e.Post(m.e.startSnapshotUnlessBackingOff)
 	m.run(3 * quietPeriod)
 
 	snapshots = 0
@@ -149,7 +149,7 @@ func TestRestartsDoNotDelaySnapshots(t *testing.T) {
 			m.set(10, 0)
 		}
 		m.run(time.Second)
-		if found := m.e.disk.NewestSnapshot() != 0; start == 0 && found || start == 3 && !found {
+		if found := m.e.disk.NewestSnapshotIfIntact() != 0; start == 0 && found || start == 3 && !found {
 			t.Errorf("start %d: there is a snapshot: %v", start+1, found)
 		}
 		require.NoError(t, m.e.disk.Close(true))
@@ -198,7 +198,7 @@ func TestLeaderSendsTwoSnapshots(t *testing.T) {
 		leader.run(2 * TickEvery)
 	}
 	leader.run(time.Second)
-	z, file, err := leader.e.disk.OpenSnapshot()
+	z, file, err := leader.e.disk.OpenNewestSnapshot()
 	require.NoError(t, err)
 	raw := make([]byte, file.Size)
 	_, err = file.ReadAt(raw, 0)
@@ -251,5 +251,5 @@ func TestSnapshotsThatKeepFailingAreReported(t *testing.T) {
 	failure = nil
 	m.run(snapshotRetry)
 	require.Empty(t, m.e.Problems())
-	require.NotZero(t, m.e.disk.NewestSnapshot())
+	require.NotZero(t, m.e.disk.NewestSnapshotIfIntact())
 }

@@ -31,9 +31,9 @@ type spaceRequests struct {
 func (e *Engine) updateDiskBasedTreeLimit() {
 	var limit int64
 	if gauge := e.disk.SpaceGauge(); gauge.ProtectionEnabled() {
-		limit = e.replica.Election().QuorumTreeRoom(gauge.TreeBytesMax())
+		limit = e.replica.Election().QuorumTreeRoom(gauge.EnforcedTreeLimitBytes())
 	}
-	e.replica.SetDiskLimit(limit)
+	e.replica.SetDiskBasedTreeLimit(limit)
 	e.state.DiskLimit().Set(limit)
 	e.state.DiskLimit().SetFilledByOthers(e.disk.SpaceGauge().IsFilledByOthers(e.state.Current().Tree.Bytes()))
 }
@@ -54,50 +54,50 @@ func (e *Engine) requestSnapshotPreallocation(writer *snapshotWriter) {
 	e.log.wake()
 }
 
-// requestPurge lets the log writer free some space, if there is anything that it can give up.
-func (e *Engine) requestPurge() {
+// requestEmergencyPurge lets the log writer free some space, if there is anything that it can give up.
+func (e *Engine) requestEmergencyPurge() {
 	e.log.space.removal.Store(true)
 	e.log.wake()
 }
 
 // serveSpaceRequests does the next piece of work for the requests, and reports whether there was any.
 func (w *logWriter) serveSpaceRequests() bool {
-	if w.finishPurge() {
+	if w.finishPurgeIfVerified() {
 		if w.placeholder != nil {
 			w.e.Post(w.e.restartWaitingSnapshot)
 		}
 		return true
 	}
 	if writer := w.space.snapshot.Swap(nil); writer != nil {
-		w.preallocateSnapshot(writer)
+		w.preallocateAndStartSnapshot(writer)
 		return true
 	}
 	if w.isPurging() || w.placeholder != nil {
 		return false
 	}
 	if size := w.space.transferBytes.Swap(0); size != 0 {
-		if w.allocateOrWait(func() error { return w.e.disk.CheckSpaceForSnapshot(size) }) {
+		if w.allocateFreeingSpace(func() error { return w.e.disk.CheckSpaceForSnapshot(size) }) {
 			w.space.transferBytes.CompareAndSwap(0, size)
 		}
 		return true
 	}
 	if w.space.removal.Swap(false) {
 		if !w.removeUnusedFile() {
-			w.beginPurge()
+			w.beginEmergencyPurge()
 		}
 		return true
 	}
 	return false
 }
 
-// preallocateSnapshot allocates the file of a snapshot, and starts its writer. The reservation is only an estimate, so the snapshot
+// preallocateAndStartSnapshot allocates the file of a snapshot, and starts its writer. The reservation is only an estimate, so the snapshot
 // may succeed without it. It reports any other error itself.
 //
 // If a removal must come first, the file only keeps its space, and a new snapshot takes its place afterwards. This one would not
 // cover the log that is written in the meantime, and in a flood that log can take the space of all later snapshots.
-func (w *logWriter) preallocateSnapshot(writer *snapshotWriter) {
+func (w *logWriter) preallocateAndStartSnapshot(writer *snapshotWriter) {
 	w.releasePlaceholderFile()
-	if w.allocateOrWait(func() error { return writer.snapshot.Preallocate(writer.reservation) }) {
+	if w.allocateFreeingSpace(func() error { return writer.snapshot.Preallocate(writer.reservation) }) {
 		writer.releaseImage()
 		w.placeholder = writer.snapshot
 		return
@@ -116,22 +116,22 @@ func (w *logWriter) releasePlaceholderFile() {
 // awaitsSnapshotRestart reports whether a removal has freed space for a snapshot that the event loop is about to begin.
 func (w *logWriter) awaitsSnapshotRestart() bool { return w.placeholder != nil && !w.isPurging() }
 
-// allocateOrWait frees space until an allocation succeeds, or until nothing is left to free. It returns true if the caller should
+// allocateFreeingSpace frees space until an allocation succeeds, or until nothing is left to free. It returns true if the caller should
 // try again after the removal that is now running.
-func (w *logWriter) allocateOrWait(allocate func() error) (wait bool) {
+func (w *logWriter) allocateFreeingSpace(allocate func() error) (wait bool) {
 	for !w.e.stopping.Load() && vfs.IsDiskFull(allocate()) {
 		if !w.removeUnusedFile() {
-			return w.beginPurge()
+			return w.beginEmergencyPurge()
 		}
 	}
 	return false
 }
 
-// leavesSpaceForSnapshot reports whether a snapshot waits for its space, or whether one has just been completed, and the event
+// mustLeaveSpaceForSnapshot reports whether a snapshot waits for its space, or whether one has just been completed, and the event
 // loop has not yet decided whether the next one is due. That one has the first claim to the space of the outdated files: without
 // it, the log could fill the disk for good.
-func (w *logWriter) leavesSpaceForSnapshot() bool {
+func (w *logWriter) mustLeaveSpaceForSnapshot() bool {
 	writing := w.space.writing.Load()
-	justCompleted := writing != 0 && writing == uint64(w.e.disk.NewestSnapshot())
+	justCompleted := writing != 0 && writing == uint64(w.e.disk.NewestSnapshotIfIntact())
 	return justCompleted || w.space.snapshot.Load() != nil || w.placeholder != nil
 }

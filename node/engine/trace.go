@@ -21,9 +21,9 @@ import (
 
 // isTracing reports whether anyone wants to see messages. Callers ask once for a whole batch, so that a server usually
 // pays nothing per message.
-func (e *Engine) isTracing() bool { return e.logsMessages() || e.Recorder.Watched() }
+func (e *Engine) isTracing() bool { return e.isTraceLogEnabled() || e.Recorder.Watched() }
 
-func (e *Engine) logsMessages() bool {
+func (e *Engine) isTraceLogEnabled() bool {
 	return e.opt.Log.GetLevel() <= zerolog.TraceLevel && zerolog.GlobalLevel() <= zerolog.TraceLevel
 }
 
@@ -80,16 +80,16 @@ func (e *Engine) traceMessage(from, to zxid.ServerID, m *zab.Message) {
 	t := e.newTraceMessage(replica.KindName(m.Kind), from, to)
 	t.Periodic = isPeriodic(m.Kind)
 	records := e.Recorder.Records(t.Periodic)
-	if records || e.logsMessages() {
+	if records || e.isTraceLogEnabled() {
 		t.Zxid = uint64(e.zxidOfMessage(m))
-		describeRecords(&t, m.Runs)
+		addRecordsToTrace(&t, m.Runs)
 		e.logMessage(&t, "records", t.Transactions)
 	}
 	switch {
 	case from == 0 || to == 0 || m.Kind == zab.Arriving: // the link has ended, or the transport has generated this message locally
 	case records:
 		if m.Kind == replica.TransactionRequest {
-			describeRequests(&t, m.Payload)
+			addRequestsToTrace(&t, m.Payload)
 		}
 		e.Recorder.Add(&t)
 	default:
@@ -131,9 +131,9 @@ func (e *Engine) zxidOfMessage(m *zab.Message) zxid.Zxid {
 	return subject
 }
 
-// describeRecords adds the records of a proposal to t. It sets t.Zxid to the last record, which is also the zxid of the
+// addRecordsToTrace adds the records of a proposal to t. It sets t.Zxid to the last record, which is also the zxid of the
 // acknowledgement.
-func describeRecords(t *tracing.Message, runs [][]byte) {
+func addRecordsToTrace(t *tracing.Message, runs [][]byte) {
 	for _, run := range runs {
 		for {
 			r, err := record.Decode(run)
@@ -143,7 +143,7 @@ func describeRecords(t *tracing.Message, runs [][]byte) {
 			t.Zxid = uint64(r.Zxid)
 			t.Transactions++
 			if r.Kind == record.Transaction {
-				describeTransaction(t, r.Body(), r.Zxid)
+				addTransactionToTrace(t, r.Body(), r.Zxid)
 			} else {
 				t.AddOperation(tracing.Operation{Op: r.Kind.String(), Zxid: uint64(r.Zxid)}, nil)
 			}
@@ -152,16 +152,16 @@ func describeRecords(t *tracing.Message, runs [][]byte) {
 	}
 }
 
-// describeRequests adds the transactions that a follower forwards.
-func describeRequests(t *tracing.Message, framed []byte) {
+// addRequestsToTrace adds the transactions that a follower forwards.
+func addRequestsToTrace(t *tracing.Message, framed []byte) {
 	tree.EachFramed(framed, func(encoded []byte) {
 		t.Transactions++
-		describeTransaction(t, encoded, 0)
+		addTransactionToTrace(t, encoded, 0)
 	})
 }
 
-// describeTransaction adds the operations of an encoded transaction to t, until t is full.
-func describeTransaction(t *tracing.Message, encoded []byte, z zxid.Zxid) {
+// addTransactionToTrace adds the operations of an encoded transaction to t, until t is full.
+func addTransactionToTrace(t *tracing.Message, encoded []byte, z zxid.Zxid) {
 	if t.Cut {
 		return
 	}

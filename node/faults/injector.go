@@ -94,10 +94,10 @@ func (f Faults) String() string {
 	return strings.Join(parts, ",")
 }
 
-// SessionTimeout returns a session timeout that is long enough even if every server has these delays. A write that is
+// SafeSessionTimeout returns a session timeout that is long enough even if every server has these delays. A write that is
 // sent to a follower is delayed twice before the followers get the proposal, and up to three more times until it is
 // committed there. In addition, a client waits for each server for only a part of the timeout.
-func (f Faults) SessionTimeout() time.Duration {
+func (f Faults) SafeSessionTimeout() time.Duration {
 	const longest = 24 * time.Hour
 	write := 2*min(f.Propose, longest) + min(f.Acknowledge, longest) + 2*min(f.Commit, longest)
 	return min(5*write, longest)
@@ -131,14 +131,14 @@ func (f *Faults) sendDelay(m *zab.Message) time.Duration {
 
 // receiveDelay returns the delay of a message that this server receives.
 func (f *Faults) receiveDelay(m *zab.Message) time.Duration {
-	if isCommit(m) {
+	if isAckOrCommit(m) {
 		return f.Commit
 	}
 	return 0
 }
 
-// isCommit reports whether a message lets its receiver commit.
-func isCommit(m *zab.Message) bool { return m.Kind == zab.Acknowledge || m.Kind == zab.Commit }
+// isAckOrCommit reports whether a message lets its receiver commit.
+func isAckOrCommit(m *zab.Message) bool { return m.Kind == zab.Acknowledge || m.Kind == zab.Commit }
 
 // delayQueue holds the delayed messages of one direction.
 type delayQueue struct {
@@ -157,7 +157,7 @@ func isKeepAlive(m *zab.Message) bool {
 // mayOvertake reports whether m is a proposal and the queue holds only commits. A proposal does not depend on them, and
 // would get their delay if it waited.
 func mayOvertake(m *zab.Message, queue []delayed) bool {
-	return m.Kind == zab.Proposal && !slices.ContainsFunc(queue, func(d delayed) bool { return !isCommit(&d.m) })
+	return m.Kind == zab.Proposal && !slices.ContainsFunc(queue, func(d delayed) bool { return !isAckOrCommit(&d.m) })
 }
 
 // passOrDelay passes messages on, or keeps them if they must wait.
@@ -183,8 +183,8 @@ func (d *delayQueue) passOrDelay(id zab.LinkID, messages []zab.Message, delay fu
 	}
 }
 
-// release passes on messages whose delay is over. It returns the links with too many delayed messages.
-func (d *delayQueue) release(now time.Time) (overflowed []zab.LinkID) {
+// deliverDue passes on messages whose delay is over. It returns the links with too many delayed messages.
+func (d *delayQueue) deliverDue(now time.Time) (overflowed []zab.LinkID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for id, queue := range d.links {
@@ -263,8 +263,8 @@ func (i *Injector) Set(f Faults) {
 	i.current = f
 }
 
-// Pause suspends the delays until the returned function is called.
-func (i *Injector) Pause() (resume func()) {
+// SuspendDelays suspends the delays until the returned function is called.
+func (i *Injector) SuspendDelays() (resume func()) {
 	i.paused.Store(true)
 	return func() { i.paused.Store(false) }
 }
@@ -279,17 +279,17 @@ func (i *Injector) Run(stop <-chan struct{}) {
 	for {
 		select {
 		case now := <-t.C:
-			i.release(now)
+			i.deliverDueMessages(now)
 		case <-stop:
 			return
 		}
 	}
 }
 
-// release passes on messages whose delay is over, in both directions. It closes links with too many delayed
+// deliverDueMessages passes on messages whose delay is over, in both directions. It closes links with too many delayed
 // messages, because a link must not lose messages and continue.
-func (i *Injector) release(now time.Time) {
-	for _, id := range append(i.out.release(now), i.in.release(now)...) {
+func (i *Injector) deliverDueMessages(now time.Time) {
+	for _, id := range append(i.out.deliverDue(now), i.in.deliverDue(now)...) {
 		i.transport.CloseLink(id)
 	}
 }
@@ -303,7 +303,7 @@ func (i *Injector) SendElection(to zxid.ServerID, m *election.Message) {
 
 // Send implements engine.Peers.
 func (i *Injector) Send(id zab.LinkID, m []zab.Message) {
-	if f := i.Current(); !i.shouldDrop(id, f) {
+	if f := i.Current(); !i.checkLinkLoss(id, f) {
 		i.out.passOrDelay(id, m, i.delayOnlyAfterCatchUp(id, f.sendDelay))
 	}
 }
@@ -316,7 +316,7 @@ func (i *Injector) delayOnlyAfterCatchUp(id zab.LinkID, delay func(*zab.Message)
 			i.synced.Store(id, m.Zxid)
 		}
 		end, synced := i.catchUpEnd(id)
-		if !synced || i.paused.Load() || isCommit(m) && m.Zxid <= end {
+		if !synced || i.paused.Load() || isAckOrCommit(m) && m.Zxid <= end {
 			return 0
 		}
 		return delay(m)
@@ -329,9 +329,9 @@ func (i *Injector) catchUpEnd(id zab.LinkID) (end zxid.Zxid, known bool) {
 	return end, known
 }
 
-// shouldDrop reports whether a link's messages must be dropped. A link must not continue after it has lost messages, so this
+// checkLinkLoss reports whether a link's messages must be dropped. A link must not continue after it has lost messages, so this
 // method closes such a link once the fault is turned off.
-func (i *Injector) shouldDrop(id zab.LinkID, f Faults) bool {
+func (i *Injector) checkLinkLoss(id zab.LinkID, f Faults) bool {
 	if f.Drop {
 		i.lossy.Store(id, true)
 		return true
@@ -356,7 +356,7 @@ func (i *Injector) ElectionMessage(m *election.Message) {
 // OnMessages implements peer.Handler.
 func (i *Injector) OnMessages(id zab.LinkID, messages []*zab.Message) {
 	f := i.Current()
-	if i.shouldDrop(id, f) {
+	if i.checkLinkLoss(id, f) {
 		return
 	}
 	delay := i.delayOnlyAfterCatchUp(id, f.receiveDelay)

@@ -75,11 +75,11 @@ func TestDelayedMessagesKeepOrder(t *testing.T) {
 		t.Error("a message overtook delayed ones after the faults were removed")
 	}
 	passed = nil
-	if out.release(time.Now().Add(time.Minute)); len(passed) != 1 || passed[0].Kind != zab.Acknowledge {
+	if out.deliverDue(time.Now().Add(time.Minute)); len(passed) != 1 || passed[0].Kind != zab.Acknowledge {
 		t.Errorf("after a minute, sent %+v", passed)
 	}
 	passed = nil
-	if out.release(time.Now().Add(2 * time.Hour)); len(passed) != 5 {
+	if out.deliverDue(time.Now().Add(2 * time.Hour)); len(passed) != 5 {
 		t.Errorf("in the end, sent %d messages, want 5", len(passed))
 	}
 }
@@ -112,7 +112,7 @@ func TestTooManyDelayedMessagesCloseLink(t *testing.T) {
 	i.Send(1, out)
 	i.OnMessages(2, in)
 	i.Send(3, out[:delayedMax])
-	if i.release(time.Now()); !slices.Equal(p.closed, []zab.LinkID{1, 2}) {
+	if i.deliverDueMessages(time.Now()); !slices.Equal(p.closed, []zab.LinkID{1, 2}) {
 		t.Errorf("closed links %v, want 1 and 2", p.closed)
 	}
 }
@@ -146,6 +146,6 @@ func TestDelaysSpareRecovery(t *testing.T) {
 	}, follower.got)
 
 	follower.got = nil
-	i.release(time.Now().Add(time.Hour))
+	i.deliverDueMessages(time.Now().Add(time.Hour))
 	require.Equal(t, []zab.Message{{Kind: zab.Commit, Zxid: 6}, {Kind: zab.Commit, Zxid: 7}}, follower.got)
 }

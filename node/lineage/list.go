@@ -58,13 +58,13 @@ func Parse(data []byte) EpochList {
 
 // Bytes returns the list as text. It leaves out the oldest epochs if there are too many.
 func (l EpochList) Bytes() (text []byte) {
-	for _, epoch := range newest(slices.Sorted(maps.Keys(l.IDs))) {
+	for _, epoch := range trimToNewestEpochs(slices.Sorted(maps.Keys(l.IDs))) {
 		text = fmt.Appendf(text, epochLine, uint32(epoch), l.IDs[epoch])
 	}
 	if l.Replaced == 0 {
 		return text
 	}
-	start, ends := l.Source.Start, newest(l.Source.Ends)
+	start, ends := l.Source.Start, trimToNewestEpochs(l.Source.Ends)
 	if len(ends) < len(l.Source.Ends) {
 		start = max(start, zxid.New(ends[0].Zxid.Epoch(), 0))
 	}
@@ -89,10 +89,10 @@ func withEpoch(text []byte, epoch zxid.Epoch, id ID) []byte {
 		}
 	}
 	epochs = append(epochs, fmt.Appendf(nil, epochLine, uint32(epoch), id))
-	return bytes.Join(slices.Concat(newest(epochs), others), nil)
+	return bytes.Join(slices.Concat(trimToNewestEpochs(epochs), others), nil)
 }
 
-func newest[T any](epochs []T) []T { return epochs[max(0, len(epochs)-epochsMax):] }
+func trimToNewestEpochs[T any](epochs []T) []T { return epochs[max(0, len(epochs)-epochsMax):] }
 
 // LogHistory returns the history of a cluster's records, which have this epoch vector.
 func (l EpochList) LogHistory(cluster Cluster, spans []record.Span) (h History) {

@@ -17,8 +17,8 @@ const Path = tree.PathEpochs
 // ACL returns the ACL of that znode.
 func ACL() []wire.ACL { return []wire.ACL{wire.WorldAnyone(wire.PermRead), roster.SuperUserOnlyACL()} }
 
-// Read returns the list of a tree.
-func Read(t *tree.Tree) EpochList {
+// ReadEpochList returns the list of a tree.
+func ReadEpochList(t *tree.Tree) EpochList {
 	text, _ := readEpochList(t)
 	return Parse(text)
 }
@@ -32,8 +32,8 @@ func readEpochList(t *tree.Tree) (text []byte, exists bool) {
 	return nil, false
 }
 
-// EpochIDMulti returns the body of the multi that adds an epoch's id to the list of a tree.
-func EpochIDMulti(t *tree.Tree, epoch zxid.Epoch, id ID) (body []byte) {
+// EncodeAddEpochIDMulti returns the body of the multi that adds an epoch's id to the list of a tree.
+func EncodeAddEpochIDMulti(t *tree.Tree, epoch zxid.Epoch, id ID) (body []byte) {
 	text, exists := readEpochList(t)
 	if exists {
 		old := wire.PathVersionRequest{Path: []byte(Path), Version: -1}
@@ -43,8 +43,8 @@ func EpochIDMulti(t *tree.Tree, epoch zxid.Epoch, id ID) (body []byte) {
 	return wire.AppendMultiEnd(create.Append(wire.AppendMultiOp(body, wire.OpCreate)))
 }
 
-// EpochIDOf returns the id that a record gives to its epoch, or 0 if it is not the multi of EpochIDMulti.
-func EpochIDOf(r record.Record) ID {
+// EpochIDAssignedBy returns the id that a record gives to its epoch, or 0 if it is not the multi of EncodeAddEpochIDMulti.
+func EpochIDAssignedBy(r record.Record) ID {
 	var txn tree.Transaction
 	isMulti := r.Kind == record.Transaction && tree.DecodeTransaction(r.Body(), &txn) == nil && txn.Op == tree.OpMulti
 	if !isMulti || txn.Origin != 0 {

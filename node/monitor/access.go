@@ -28,19 +28,19 @@ func (m *Monitor) clientRules() wire.ClientRules {
 	return rules
 }
 
-// listsZnodes reports whether a four-letter word or an admin command would show paths that access rules may hide.
+// listsRestrictedZnodes reports whether a four-letter word or an admin command would show paths that access rules may hide.
 // Dry-run rules (trial = true) count too.
-func (m *Monitor) listsZnodes(name string) bool {
+func (m *Monitor) listsRestrictedZnodes(name string) bool {
 	return slices.Contains(ListingZnodes, name) && m.accessRules() != nil
 }
 
-// refuseListing returns a refusal if a four-letter word lists znodes and the client may not use it. It returns "" in
+// znodeListingRefusal returns a refusal if a four-letter word lists znodes and the client may not use it. It returns "" in
 // all other cases. c is nil if this process itself is asking.
-func (m *Monitor) refuseListing(word string, c *clients.Conn) string {
-	if c == nil || !m.listsZnodes(word) {
+func (m *Monitor) znodeListingRefusal(word string, c *clients.Conn) string {
+	if c == nil || !m.listsRestrictedZnodes(word) {
 		return ""
 	}
-	if err := m.clients.AuthorizeFourLetterWord(word, c); err != nil {
+	if err := m.clients.CheckFourLetterWordRules(word, c); err != nil {
 		return "refused: this server has access rules, so only operators may use " + word + ": " + err.Error() + "\n"
 	}
 	return ""
@@ -50,10 +50,10 @@ func (m *Monitor) refuseListing(word string, c *clients.Conn) string {
 // use it.
 func (m *Monitor) requireListingAccess(sender func(*http.Request) auth.Connection, next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if name := r.PathValue("command"); m.listsZnodes(name) {
+		if name := r.PathValue("command"); m.listsRestrictedZnodes(name) {
 			from := sender(r)
 			scheme, credentials := parseAuthHeader(r)
-			if err := m.clients.AuthorizeCommand(name, scheme, credentials, &from, r.RemoteAddr); err != nil {
+			if err := m.clients.CheckCommandRules(name, scheme, credentials, &from, r.RemoteAddr); err != nil {
 				writeCommandResult(w, name, nil, unauthorized(scheme, err))
 				return
 			}

@@ -46,8 +46,8 @@ func (m *Monitor) operatorWarning() string {
 			full = append(full, fmt.Sprintf("the %s is %d%% full", usage.Part, usage.Bytes*100/usage.Max))
 		}
 	}
-	if disks, _ := m.diskUsage(); disks.NearLimit() && len(full) == 0 {
-		if cause := m.otherFilesHint(); cause != "" {
+	if disks, _ := m.treeSizeVersusDiskLimits(); disks.NearLimit() && len(full) == 0 {
+		if cause := m.otherFilesSentencePrefix(); cause != "" {
 			return cause + describeDiskUsage(disks, "the disks")
 		}
 		return describeDiskUsage(disks, "the disks") + "; see 'zabkeeper top'"
@@ -77,7 +77,7 @@ func (m *Monitor) collectCapacity(out chan<- prometheus.Metric) {
 	}
 	for _, usage := range m.clients.MemoryUsage() {
 		if usage.NearLimit() {
-			subtree, client := publicLabels(m.clients.TopConsumersOf(usage))
+			subtree, client := redactedConsumerLabels(m.clients.TopConsumersOf(usage))
 			out <- prometheus.MustNewConstMetric(nearLimitMetric, prometheus.GaugeValue, float64(usage.Bytes)/float64(usage.Max),
 				usage.Part.String(), subtree, client)
 		}
@@ -91,10 +91,10 @@ func (m *Monitor) collectCapacity(out chan<- prometheus.Metric) {
 	}
 }
 
-// publicLabels returns the label values for the largest users of memory: the top-level znode above the largest subtree,
+// redactedConsumerLabels returns the label values for the largest users of memory: the top-level znode above the largest subtree,
 // and the word "hidden" if one client stands out. Metrics have no access control, so they name no deeper path and no
 // client.
-func publicLabels(h clients.TopConsumers) (subtree, client string) {
+func redactedConsumerLabels(h clients.TopConsumers) (subtree, client string) {
 	if h.Subtree != "" {
 		name, _, _ := strings.Cut(strings.TrimPrefix(h.Subtree, "/"), "/")
 		subtree = "/" + name

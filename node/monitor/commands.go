@@ -51,10 +51,10 @@ type command struct {
 var commands = []command{
 	{"configuration", "conf config", false, (*Monitor).commandConfiguration},
 	{"connection_stat_reset", "crst", false, func(m *Monitor, _ *http.Request) (object, error) {
-		m.resetConnections()
+		m.resetConnectionStats()
 		return nil, nil
 	}},
-	{"connections", "cons", false, func(m *Monitor, _ *http.Request) (object, error) { return m.connections(true), nil }},
+	{"connections", "cons", false, func(m *Monitor, _ *http.Request) (object, error) { return m.connectionsJSON(true), nil }},
 	{"dirs", "", false, func(m *Monitor, _ *http.Request) (object, error) {
 		snapshots, log := m.dirBytes()
 		return object{{"datadir_size", snapshots}, {"logdir_size", log}}, nil
@@ -74,9 +74,9 @@ var commands = []command{
 	{"last_snapshot", "lsnp", false, (*Monitor).commandLastSnapshot},
 	{"leader", "lead", false, (*Monitor).commandLeader},
 	{"monitor", "mntr", true, (*Monitor).commandMonitor},
-	{"observer_connection_stat_reset", "orst", false, emptyResponse},
+	{"observer_connection_stat_reset", "orst", false, commandNoOp},
 	{"observers", "obsr", false, (*Monitor).commandObservers},
-	{"ruok", "", false, emptyResponse},
+	{"ruok", "", false, commandNoOp},
 	{"server_stats", "srvr", false, func(m *Monitor, _ *http.Request) (object, error) { return m.serverStats(), nil }},
 	{"set_trace_mask", "stmk", true, (*Monitor).commandSetTraceMask},
 	{"stat_reset", "srst", false, func(m *Monitor, _ *http.Request) (object, error) {
@@ -84,7 +84,7 @@ var commands = []command{
 		return nil, nil
 	}},
 	{"stats", "stat", false, func(m *Monitor, _ *http.Request) (object, error) {
-		return append(m.serverStats(), m.connections(false)...), nil
+		return append(m.serverStats(), m.connectionsJSON(false)...), nil
 	}},
 	{"system_properties", "sysp", true, (*Monitor).commandEnvironment}, // there are no Java properties
 	{"voting_view", "", false, (*Monitor).commandVotingView},
@@ -98,17 +98,17 @@ var commands = []command{
 // client may use the tree.
 var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp"}
 
-func emptyResponse(*Monitor, *http.Request) (object, error) { return nil, nil }
+func commandNoOp(*Monitor, *http.Request) (object, error) { return nil, nil }
 
-// Commands is like CommandsFrom, but for a caller that knows nothing about the connections on which HTTP requests
+// AdminCommandHandler is like AdminCommandHandlerFor, but for a caller that knows nothing about the connections on which HTTP requests
 // arrive. So the sender of a request gets rights only from its login, and none from its connection.
-func (m *Monitor) Commands(path string, trees Trees) http.Handler {
-	return m.CommandsFrom(path, trees, func(*http.Request) auth.Connection { return auth.Connection{} })
+func (m *Monitor) AdminCommandHandler(path string, trees Trees) http.Handler {
+	return m.AdminCommandHandlerFor(path, trees, func(*http.Request) auth.Connection { return auth.Connection{} })
 }
 
-// CommandsFrom returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only once. The
+// AdminCommandHandlerFor returns a handler for ZooKeeper's admin commands below a path such as /commands. Call it only once. The
 // function 'sender' returns what is known about the connection on which a request has arrived.
-func (m *Monitor) CommandsFrom(path string, trees Trees, sender func(*http.Request) auth.Connection) http.Handler {
+func (m *Monitor) AdminCommandHandlerFor(path string, trees Trees, sender func(*http.Request) auth.Connection) http.Handler {
 	m.trees = trees
 	path = strings.TrimRight(path, "/")
 	mux := http.NewServeMux()
@@ -157,7 +157,7 @@ func (m *Monitor) serveCommand(w http.ResponseWriter, r *http.Request) {
 	c := &commands[i]
 	var o object
 	var err error
-	if m.isUnavailable(c.name) {
+	if m.isUnavailableOnStandIn(c.name) {
 		err = &commandError{http.StatusServiceUnavailable, ErrStandIn.Error()}
 	} else if !c.always && m.status().Mode == state.Closed {
 		err = errNotServing

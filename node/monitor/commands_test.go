@@ -33,7 +33,7 @@ func TestCommandsWithoutQuorum(t *testing.T) {
 					Self: wire.ServerStatus{Voter: true, Members: []string{"server.1=a:1:2:participant;a:2181"}}}
 			})
 			w := httptest.NewRecorder()
-			m.Commands("/commands", Trees{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/commands/"+test.command, nil))
+			m.AdminCommandHandler("/commands", Trees{}).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/commands/"+test.command, nil))
 			return w
 		}
 		if w := ask(&memberlist.Files{}); w.Code != test.status || !strings.Contains(w.Body.String(), test.withFiles) {

@@ -9,7 +9,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-func (m *Monitor) answerStatClients(asker *clients.Conn) string {
+func (m *Monitor) statClientList(asker *clients.Conn) string {
 	var b strings.Builder
 	b.WriteString("Clients:\n")
 	for _, c := range m.conns() {
@@ -30,7 +30,7 @@ func (m *Monitor) answerCons() string {
 		info := c.Info()
 		fmt.Fprintf(&b, " /%s[1](queued=%d,recved=%d,sent=%d", info.Remote, info.Queued, info.Received, info.Sent)
 		if info.Session != 0 {
-			describeSession(&b, &info)
+			writeConsSessionFields(&b, &info)
 		}
 		b.WriteString(")\n")
 	}
@@ -38,7 +38,7 @@ func (m *Monitor) answerCons() string {
 	return b.String()
 }
 
-func describeSession(b *strings.Builder, info *clients.Info) {
+func writeConsSessionFields(b *strings.Builder, info *clients.Info) {
 	lastOp, lastZxid := lastOpName(info.LastOp, info.Received), info.LastZxid
 	if lastOp == "NA" {
 		lastZxid = ^zxid.Zxid(0)
@@ -48,7 +48,7 @@ func describeSession(b *strings.Builder, info *clients.Info) {
 		fmt.Fprintf(b, ",lcxid=0x%x", info.LastXid)
 	}
 	fmt.Fprintf(b, ",lzxid=0x%x,lresp=%d,llat=%d,minlat=%d,avglat=%d,maxlat=%d", uint64(lastZxid),
-		info.LastResponse.Milliseconds(), info.LastLatency.Milliseconds(), info.Latency.Min.Milliseconds(), int64(info.Latency.Mean()),
+		info.LastResponse.Milliseconds(), info.LastLatency.Milliseconds(), info.Latency.Min.Milliseconds(), int64(info.Latency.MeanMillis()),
 		info.Latency.Max.Milliseconds())
 }
 

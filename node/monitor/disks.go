@@ -10,8 +10,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/internal/usage"
 )
 
-// diskUsage compares the tree with what the disks of a quorum can carry, and with what this server's own disk can.
-func (m *Monitor) diskUsage() (cluster, own usage.Usage) {
+// treeSizeVersusDiskLimits compares the tree with what the disks of a quorum can carry, and with what this server's own disk can.
+func (m *Monitor) treeSizeVersusDiskLimits() (cluster, own usage.Usage) {
 	m.state.RLock()
 	bytes := m.state.Current().Tree.Bytes()
 	m.state.RUnlock()
@@ -22,8 +22,8 @@ func describeDiskUsage(u usage.Usage, disks string) string {
 	return fmt.Sprintf("the tree takes %d%% of the %d MiB that %s can carry", u.Bytes*100/u.Max, u.Max>>20, disks)
 }
 
-// otherFilesHint returns the beginning of a sentence if other files are the reason for a low limit, and otherwise "".
-func (m *Monitor) otherFilesHint() string {
+// otherFilesSentencePrefix returns the beginning of a sentence if other files are the reason for a low limit, and otherwise "".
+func (m *Monitor) otherFilesSentencePrefix() string {
 	if !m.state.DiskLimit().IsFilledByOthers() {
 		return ""
 	}
@@ -32,7 +32,7 @@ func (m *Monitor) otherFilesHint() string {
 }
 
 func (m *Monitor) diskLimits() diagnosis.DiskLimits {
-	_, own := m.diskUsage()
+	_, own := m.treeSizeVersusDiskLimits()
 	byOthers := m.disk.SpaceGauge().IsFilledByOthers(own.Bytes)
 	return diagnosis.DiskLimits{
 		Disk:           m.disk.SpaceGauge().Disk(),
@@ -42,11 +42,11 @@ func (m *Monitor) diskLimits() diagnosis.DiskLimits {
 	}
 }
 
-// observeDiskLimit reports a tree that is too large for the disks, or nearly so. A follower needs a refusal as evidence,
+// reportTreeNearDiskLimit reports a tree that is too large for the disks, or nearly so. A follower needs a refusal as evidence,
 // because its leader may not apply the limit.
-func (m *Monitor) observeDiskLimit(found *observations, now counts) {
-	cluster, own := m.diskUsage()
-	cause := m.otherFilesHint()
+func (m *Monitor) reportTreeNearDiskLimit(found *observations, now counts) {
+	cluster, own := m.treeSizeVersusDiskLimits()
+	cause := m.otherFilesSentencePrefix()
 	if !cluster.NearLimit() {
 		if own.NearLimit() {
 			found.add(diagnosis.DiskLimitNear, "%s, and growth is not refused for this disk", cause+describeDiskUsage(own, "its own disk"))
@@ -54,7 +54,7 @@ func (m *Monitor) observeDiskLimit(found *observations, now counts) {
 		return
 	}
 	evidence := cause + describeDiskUsage(cluster, "the disks")
-	if refused := now.refusedForDisks - m.recent.since(shortWindow).refusedForDisks; refused > 0 {
+	if refused := now.refusedForDisks - m.recent.countsAtWindowStart(shortWindow).refusedForDisks; refused > 0 {
 		found.add(diagnosis.DiskLimit, "%s, and %s refused in the last %s", evidence, requestCountPhrase(refused), formatWindow(shortWindow))
 	} else if cluster.Bytes >= cluster.Max && role.Role(m.engine.Role().Mode).Leads() {
 		found.add(diagnosis.DiskLimit, "%s", evidence)
@@ -70,9 +70,9 @@ func (m *Monitor) auditStatus() diskspace.AuditStatus {
 	return m.opt.Audit()
 }
 
-func (m *Monitor) observeAuditLog(found *observations) {
+func (m *Monitor) reportLargeAuditLog(found *observations) {
 	a := m.auditStatus()
-	if !m.disk.SpaceGauge().AuditIsLarge(a.AuditFile) {
+	if !m.disk.SpaceGauge().AuditLogNeedsRotation(a.AuditFile) {
 		return
 	}
 	evidence := fmt.Sprintf("%s has %d MiB, and the data's disk has %d MiB left", a.Path, a.Bytes>>20, a.Disk.Free>>20)

@@ -14,17 +14,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 )
 
-// Handler serves /metrics for Prometheus with ZooKeeper's names; /livez, which checks that the server
+// MetricsAndHealthHandler serves /metrics for Prometheus with ZooKeeper's names; /livez, which checks that the server
 // responds; /readyz, which checks that it serves clients and that its disk works; and /healthz, which checks both.
-func (m *Monitor) Handler() http.Handler {
+func (m *Monitor) MetricsAndHealthHandler() http.Handler {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(metrics{m}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { respond(w, m.CheckLiveness()) })
+	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { writeHealthResponse(w, m.CheckLiveness()) })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		respond(w, m.checkReadiness())
+		writeHealthResponse(w, m.checkReadiness())
 		m.writePendingTableChange(w)
 	})
 	mux.HandleFunc("GET /healthz", m.serveHealthz)
@@ -36,7 +36,7 @@ func (m *Monitor) Handler() http.Handler {
 func (m *Monitor) serveHealthz(w http.ResponseWriter, r *http.Request) {
 	loop, serving := m.CheckLiveness(), m.checkReadiness()
 	if !r.URL.Query().Has("verbose") {
-		respond(w, cmp.Or(loop, serving))
+		writeHealthResponse(w, cmp.Or(loop, serving))
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -53,7 +53,7 @@ func (m *Monitor) serveHealthz(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	m.writePendingTableChange(w)
-	_, _ = fmt.Fprintf(w, "role: %s\nlast zxid: %s\nhealthz check %s\n", m.Role(), m.status().Applied, passed)
+	_, _ = fmt.Fprintf(w, "role: %s\nlast zxid: %s\nhealthz check %s\n", m.DescribeRole(), m.status().Applied, passed)
 }
 
 // writePendingTableChange adds a line to a response if an edited node table has not taken effect yet. The line says what the
@@ -64,7 +64,7 @@ func (m *Monitor) writePendingTableChange(w http.ResponseWriter) {
 	}
 }
 
-func respond(w http.ResponseWriter, problem string) {
+func writeHealthResponse(w http.ResponseWriter, problem string) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	if problem != "" {
 		w.WriteHeader(http.StatusServiceUnavailable)

@@ -61,19 +61,21 @@ type percentile struct {
 }
 
 // addDurations adds a summary of durations.
-func (list *measurements) addDurations(name string, h latency.Histogram) { list.gauge(name, inMs(h)) }
+func (list *measurements) addDurations(name string, h latency.Histogram) {
+	list.gauge(name, summarizeDurationsMs(h))
+}
 
 // addPercentiles is like addDurations, but mntr also shows the percentiles of the summary.
 func (list *measurements) addPercentiles(name string, h latency.Histogram) {
 	at := func(fraction float64) int64 { return h.Quantile(fraction).Milliseconds() }
-	s := inMs(h)
+	s := summarizeDurationsMs(h)
 	s.percentiles = []percentile{{"p50", at(0.5)}, {"p95", at(0.95)}, {"p99", at(0.99)}, {"p999", at(0.999)}}
 	list.gauge(name, s)
 }
 
-func inMs(h latency.Histogram) summary {
+func summarizeDurationsMs(h latency.Histogram) summary {
 	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
-	s := summary{h.Count, ms(h.Total), h.Mean(), h.Min.Milliseconds(), h.Max.Milliseconds(), map[float64]float64{}, nil}
+	s := summary{h.Count, ms(h.Total), h.MeanMillis(), h.Min.Milliseconds(), h.Max.Milliseconds(), map[float64]float64{}, nil}
 	for _, fraction := range [...]float64{0.5, 0.9, 0.95, 0.99} {
 		s.quantiles[fraction] = math.NaN() // as ZooKeeper reports before the first value
 		if h.Count > 0 {
@@ -83,10 +85,12 @@ func inMs(h latency.Histogram) summary {
 	return s
 }
 
-// numbers adds a summary of numbers.
-func (list *measurements) numbers(name string, n latency.NumberSum) { list.gauge(name, ofNumbers(n)) }
+// addNumberSummary adds a summary of numbers.
+func (list *measurements) addNumberSummary(name string, n latency.NumberSum) {
+	list.gauge(name, summarizeNumbers(n))
+}
 
-func ofNumbers(n latency.NumberSum) summary {
+func summarizeNumbers(n latency.NumberSum) summary {
 	return summary{uint64(n.Count), float64(n.Total), n.Mean(), int64(n.Least), int64(n.Most), nil, nil}
 }
 
@@ -147,7 +151,7 @@ func (m *Monitor) measurements() (list measurements) {
 	list.gauge("server_state", status.role())
 	list.gauge("peer_state", peerState(status))
 	latencies := requests.latency
-	list.gauge("avg_latency", latencies.Mean())
+	list.gauge("avg_latency", latencies.MeanMillis())
 	list.gauge("min_latency", latencies.Min.Milliseconds())
 	list.gauge("max_latency", latencies.Max.Milliseconds())
 	list.gauge("num_alive_connections", status.Clients)
@@ -161,8 +165,8 @@ func (m *Monitor) measurements() (list measurements) {
 	m.addClientMetrics(&list)
 	m.addDeclaredMetrics(&list)
 	list.gauge("connection_drop_probability", requests.deficit.Drop)
-	list.numbers("connection_token_deficit", requests.deficit.Missing)
-	m.addWorkMetrics(&list)
+	list.addNumberSummary("connection_token_deficit", requests.deficit.Missing)
+	m.addEngineMetrics(&list)
 	m.addQuorumMetrics(&list)
 	if status.role() == role.Observer {
 		list.gauge("observer_master_id", uint32(status.Role.Leader))
@@ -256,7 +260,7 @@ func addOperationMetrics(list *measurements, operations *counters.Operations) {
 
 func (m *Monitor) addClientMetrics(list *measurements) {
 	if m.standIn == nil {
-		m.clients.UpdateCounters()
+		m.clients.FlushConnCounters()
 		m.clients.ForgetDeletedNamespaces()
 	}
 	all := m.clientCounters()
@@ -271,20 +275,20 @@ func (m *Monitor) addClientMetrics(list *measurements) {
 	list.counter("ensemble_auth_fail", all.Ensemble.Wrong.Load())
 	list.counter("ensemble_auth_skip", all.Ensemble.Any.Load())
 	list.counter("watch_bytes", all.WatchBytes.Load())
-	list.numbers("node_created_watch_count", all.Watchers[wire.EventNodeCreated].Get())
-	list.numbers("node_deleted_watch_count", all.Watchers[wire.EventNodeDeleted].Get())
-	list.numbers("node_changed_watch_count", all.Watchers[wire.EventNodeDataChanged].Get())
-	list.numbers("node_children_watch_count", all.Watchers[wire.EventNodeChildrenChanged].Get())
+	list.addNumberSummary("node_created_watch_count", all.Watchers[wire.EventNodeCreated].Get())
+	list.addNumberSummary("node_deleted_watch_count", all.Watchers[wire.EventNodeDeleted].Get())
+	list.addNumberSummary("node_changed_watch_count", all.Watchers[wire.EventNodeDataChanged].Get())
+	list.addNumberSummary("node_children_watch_count", all.Watchers[wire.EventNodeChildrenChanged].Get())
 	list.counter("held_connections_closed", all.HoldClosed.Load())
 	list.counter("request_throttle_wait_count", all.ThrottleWaits.Load())
 	list.addPercentiles("readlatency", all.Reads.Get())
 	list.addPercentiles("updatelatency", all.Writes.Get())
 	for _, n := range all.Namespaces.List() {
 		if n.Read.Count > 0 {
-			list.add("read_per_namespace", n.Name, ofNumbers(n.Read), gauge)
+			list.add("read_per_namespace", n.Name, summarizeNumbers(n.Read), gauge)
 		}
 		if n.Written.Count > 0 {
-			list.add("write_per_namespace", n.Name, ofNumbers(n.Written), gauge)
+			list.add("write_per_namespace", n.Name, summarizeNumbers(n.Written), gauge)
 		}
 		if n.QuotaExceeded > 0 {
 			list.add("quota_exceeded_error_per_namespace", n.Name, n.QuotaExceeded, counter)
@@ -292,7 +296,7 @@ func (m *Monitor) addClientMetrics(list *measurements) {
 	}
 }
 
-func (m *Monitor) addWorkMetrics(list *measurements) {
+func (m *Monitor) addEngineMetrics(list *measurements) {
 	counters := m.engineCounters()
 	list.counter("looking_count", counters.Elections.Load())
 	list.counter("diff_count", counters.Diffs.Load())
@@ -303,7 +307,7 @@ func (m *Monitor) addWorkMetrics(list *measurements) {
 	list.counter("digest_mismatches_count", m.digestMismatches())
 	list.counter("unrecoverable_error_count", 0) // the server exits on such an error
 	list.addDurations("fsynctime", counters.Fsync.Get())
-	list.numbers("sync_processor_batch_size", counters.Batches.Get())
+	list.addNumberSummary("sync_processor_batch_size", counters.Batches.Get())
 	list.addDurations("snapshottime", counters.Snapshot.Get())
 	list.addDurations("election_time", counters.Looking.Get())
 	list.addDurations("unavailable_time", counters.Looking.Get())
@@ -329,7 +333,7 @@ func (m *Monitor) addQuorumMetrics(list *measurements) {
 		list.addPercentiles("quorum_ack_latency", counters.Proposals.Acked.Get())
 		acks := counters.Proposals.AckLatencies()
 		for _, id := range slices.Sorted(maps.Keys(acks)) {
-			list.add("ack_latency", fmt.Sprint(id), inMs(acks[id]), gauge)
+			list.add("ack_latency", fmt.Sprint(id), summarizeDurationsMs(acks[id]), gauge)
 		}
 		list.counter("learner_proposal_received_count", counters.Received.Load())
 		list.counter("learner_commit_received_count", counters.Learned.Load())
@@ -389,8 +393,8 @@ func peerState(s Status) string {
 	}
 }
 
-// Role returns this server's role in words.
-func (m *Monitor) Role() string {
+// DescribeRole returns this server's role in words.
+func (m *Monitor) DescribeRole() string {
 	s := m.status()
 	switch s.role() {
 	case role.Leader:

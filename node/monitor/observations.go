@@ -35,12 +35,12 @@ func (o *observations) add(code diagnosis.Code, format string, args ...any) {
 func (m *Monitor) findProblems(asker *clients.Conn) observations {
 	found := observations(m.engine.Problems())
 	now := m.sampleCounters()
-	m.observeService(&found)
-	m.observeMemory(&found, now)
-	m.observeDiskLimit(&found, now)
-	m.observeSpace(&found)
-	m.observeAuditLog(&found)
-	m.observeFileDescriptors(&found)
+	m.reportServingProblems(&found)
+	m.reportMemoryPressure(&found, now)
+	m.reportTreeNearDiskLimit(&found, now)
+	m.reportLowDiskSpace(&found)
+	m.reportLargeAuditLog(&found)
+	m.reportLowFileDescriptors(&found)
 	for _, c := range m.certificateExpiries() {
 		if c.Rejected != "" {
 			found.add(diagnosis.RenewalRejected, "it keeps its old certificate between servers: %s", c.Rejected)
@@ -49,7 +49,7 @@ func (m *Monitor) findProblems(asker *clients.Conn) observations {
 			found.add(diagnosis.CertificateExpires, "%s", c.Fact())
 		}
 	}
-	found = append(found, m.lastReload().Observations()...)
+	found = append(found, m.lastReloadProblems().Observations()...)
 	if m.opt.Caveat != "" {
 		found.add(diagnosis.Reported, "%s", m.opt.Caveat)
 	}
@@ -58,16 +58,16 @@ func (m *Monitor) findProblems(asker *clients.Conn) observations {
 			found.add(diagnosis.FaultsInjected, "%s", injected)
 		}
 	}
-	m.observeRecent(&found, now)
-	m.observeLongMessages(&found, asker)
+	m.reportRecentInstability(&found, now)
+	m.reportOversizedMessages(&found, asker)
 	return found
 }
 
-func (m *Monitor) observeLongMessages(found *observations, asker *clients.Conn) {
+func (m *Monitor) reportOversizedMessages(found *observations, asker *clients.Conn) {
 	for _, long := range m.clients.LongMessages(shortWindow) {
 		path := "a znode"
 		if asker != nil {
-			path = asker.VisiblePathOf(&long)
+			path = asker.RedactedPathOf(&long)
 		}
 		if long.Bytes == 0 { // the server stopped counting at the limit, so the size is unknown
 			found.add(diagnosis.LargeZnode, "a %s for %s was refused, and the limit is %d bytes", long.Kind, path, long.Limit)
@@ -77,7 +77,7 @@ func (m *Monitor) observeLongMessages(found *observations, asker *clients.Conn) 
 	}
 }
 
-func (m *Monitor) observeService(found *observations) {
+func (m *Monitor) reportServingProblems(found *observations) {
 	status := m.status()
 	switch status.Mode {
 	case state.ReadWrite:
@@ -95,7 +95,7 @@ func (m *Monitor) observeService(found *observations) {
 		}
 		found.add(code, "%s", cmp.Or(status.Role.Why, "it has no leader, or is still catching up"))
 	}
-	for _, text := range m.failedDials() {
+	for _, text := range m.failedDialsWhileLeaderless() {
 		found.add(diagnosis.NoService, "it %s", text)
 	}
 	if status.membersDiffer {
@@ -113,8 +113,8 @@ func (m *Monitor) treeIsIncomplete() bool {
 	return copies && last == 0 && mirror.TakeBack() == nil
 }
 
-func (m *Monitor) observeMemory(found *observations, now counts) {
-	before := m.recent.since(shortWindow)
+func (m *Monitor) reportMemoryPressure(found *observations, now counts) {
+	before := m.recent.countsAtWindowStart(shortWindow)
 	for _, usage := range m.clients.MemoryUsage() {
 		if !usage.NearLimit() {
 			continue
@@ -137,7 +137,7 @@ func requestCountPhrase(n uint64) string {
 	return fmt.Sprintf("%d requests were", n)
 }
 
-func (m *Monitor) observeSpace(found *observations) {
+func (m *Monitor) reportLowDiskSpace(found *observations) {
 	if m.engine.DiskFull() {
 		return // the engine already reports a full disk
 	}
@@ -152,9 +152,9 @@ func (m *Monitor) observeSpace(found *observations) {
 	}
 }
 
-// observeFileDescriptors reports when file descriptors run low. It counts connections instead of open files, because listing the
+// reportLowFileDescriptors reports when file descriptors run low. It counts connections instead of open files, because listing the
 // open files for every status request would take too long.
-func (m *Monitor) observeFileDescriptors(found *observations) {
+func (m *Monitor) reportLowFileDescriptors(found *observations) {
 	limit := resources.FitClients(0, 1)
 	if open := m.clients.ConnectionCount(); limit > 0 && open*100 > limit*filesLowPercent {
 		found.add(diagnosis.FilesLow, "%d connections are open, and the limit of open files allows %d", open, limit)
@@ -163,7 +163,7 @@ func (m *Monitor) observeFileDescriptors(found *observations) {
 
 // ownStatistics returns the figures for the web page and 'zabkeeper status'.
 func (m *Monitor) ownStatistics() *diagnosis.Figures {
-	m.clients.UpdateCounters()
+	m.clients.FlushConnCounters()
 	reads := m.clients.Counters.Reads.Get()
 	writes := m.clients.Counters.Writes.Get()
 	f := &diagnosis.Figures{

@@ -17,13 +17,13 @@ import (
 // peersEvery is how often the monitor looks for link probes that are due, and for failed dials.
 const peersEvery = 5 * time.Second
 
-// peerWatch is the state that WatchPeers shares with the code that answers operators.
+// peerWatch is the state that RunPeerLinkChecks shares with the code that answers operators.
 type peerWatch struct {
 	transport atomic.Pointer[peer.Transport]
 	woken     chan struct{}
 }
 
-// wake makes WatchPeers start the link probes that are due.
+// wake makes RunPeerLinkChecks start the link probes that are due.
 func (w *peerWatch) wake() {
 	select {
 	case w.woken <- struct{}{}:
@@ -31,10 +31,10 @@ func (w *peerWatch) wake() {
 	}
 }
 
-// WatchPeers does two jobs. While this server leads, it makes the other voters probe the links to each other, which
-// they would need after the next election. While this server has no leader, it logs the failed dials. WatchPeers
+// RunPeerLinkChecks does two jobs. While this server leads, it makes the other voters probe the links to each other, which
+// they would need after the next election. While this server has no leader, it logs the failed dials. RunPeerLinkChecks
 // returns once the server has ended and the running probes have finished. Closing t ends those probes.
-func (m *Monitor) WatchPeers(t *peer.Transport) {
+func (m *Monitor) RunPeerLinkChecks(t *peer.Transport) {
 	m.peers.transport.Store(t)
 	var probes sync.WaitGroup
 	defer probes.Wait()
@@ -45,7 +45,7 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 			return
 		case <-m.peers.woken:
 		case <-tick:
-			for _, text := range outage.failuresToLog(m.failedDials()) {
+			for _, text := range outage.failuresToLog(m.failedDialsWhileLeaderless()) {
 				m.opt.Log.Warn().EmbedObject(diagnosis.NoService).Str("connection", text).Msg("cannot connect to another server")
 			}
 		}
@@ -53,10 +53,10 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 			continue
 		}
 		var due []*linkprobe.Link
-		m.runInLoop(func(r *replica.Replica) { due = r.SuccessorLinks().BeginDueProbes() })
+		m.runInLoop(func(r *replica.Replica) { due = r.RefreshSuccessorLinks().BeginDueProbes() })
 		for _, l := range due {
 			probes.Go(func() {
-				obstacle := t.ProbeLeaderPortVia(l.Follower, l.Candidate)
+				obstacle := t.AskFollowerToProbe(l.Follower, l.Candidate)
 				m.runInLoop(func(*replica.Replica) { l.FinishProbe(obstacle) })
 				m.peers.wake() // the word "roll" may have asked for a newer probe
 			})
@@ -64,17 +64,17 @@ func (m *Monitor) WatchPeers(t *peer.Transport) {
 	}
 }
 
-// failedDials describes the failed connection attempts that may explain why this server has no leader. It returns nil
+// failedDialsWhileLeaderless describes the failed connection attempts that may explain why this server has no leader. It returns nil
 // while the server serves clients: a failed dial then usually means that another server is down.
-func (m *Monitor) failedDials() []string {
+func (m *Monitor) failedDialsWhileLeaderless() []string {
 	t := m.peers.transport.Load()
 	if t == nil || m.engine.Stopping() || !m.lacksLeader() {
 		return nil
 	}
-	return t.FailedDials()
+	return t.DescribeFailedDials()
 }
 
-// unreachableServers describes the failed connection attempts that failedDials leaves out. Only 'zabkeeper status' can
+// unreachableServers describes the failed connection attempts that failedDialsWhileLeaderless leaves out. Only 'zabkeeper status' can
 // tell whether those servers are down, or run behind a closed port.
 func (m *Monitor) unreachableServers() map[uint32]string {
 	t := m.peers.transport.Load()

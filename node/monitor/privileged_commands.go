@@ -11,7 +11,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// privilegedCommand is an admin command that only administrators may use; see clients.Service.AuthorizeAdmin. The other admin
+// privilegedCommand is an admin command that only administrators may use; see clients.Service.AuthorizeAdminOrRootOwner. The other admin
 // commands are in commands.go.
 type privilegedCommand struct {
 	name, short, method string
@@ -36,7 +36,7 @@ func (m *Monitor) runPrivilegedCommand(c *privilegedCommand, from auth.Connectio
 	}
 	var result object
 	var err error = &commandError{http.StatusServiceUnavailable, ErrStandIn.Error()}
-	if !m.isUnavailable(c.name) {
+	if !m.isUnavailableOnStandIn(c.name) {
 		err = m.authorize(c, &from, r)
 	}
 	if err == nil && m.status().Mode == state.Closed {
@@ -55,10 +55,10 @@ func (m *Monitor) runPrivilegedCommand(c *privilegedCommand, from auth.Connectio
 // cannot make a browser send it.
 func (m *Monitor) authorize(c *privilegedCommand, from *auth.Connection, r *http.Request) error {
 	scheme, credentials := parseAuthHeader(r)
-	if err := m.clients.AuthorizeCommand(c.name, scheme, credentials, from, r.RemoteAddr); err != nil {
+	if err := m.clients.CheckCommandRules(c.name, scheme, credentials, from, r.RemoteAddr); err != nil {
 		return unauthorized(scheme, err)
 	}
-	if err := m.clients.AuthorizeAdmin(scheme, credentials, from, r.RemoteAddr, c.needsOnAll); err != nil {
+	if err := m.clients.AuthorizeAdminOrRootOwner(scheme, credentials, from, r.RemoteAddr, c.needsOnAll); err != nil {
 		return unauthorized(scheme, err)
 	}
 	return nil

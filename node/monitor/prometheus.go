@@ -51,15 +51,15 @@ func (c metrics) Collect(out chan<- prometheus.Metric) {
 				prometheus.CounterValue, value, keys...)
 		}
 	}
-	collectMemory(out)
+	collectJVMMemoryMetrics(out)
 	c.m.collectCapacity(out)
 	c.m.collectProblems(out)
 	c.m.collectAccess(out)
-	c.collectOwn(out)
+	c.collectZabkeeperMetrics(out)
 }
 
-// collectMemory reports this process's memory under the JVM metric names that dashboards for ZooKeeper use.
-func collectMemory(out chan<- prometheus.Metric) {
+// collectJVMMemoryMetrics reports this process's memory under the JVM metric names that dashboards for ZooKeeper use.
+func collectJVMMemoryMetrics(out chan<- prometheus.Metric) {
 	used := []measured.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	measured.Read(used)
 	limit := float64(debug.SetMemoryLimit(-1)) // a negative limit changes nothing
@@ -76,9 +76,9 @@ func collectMemory(out chan<- prometheus.Metric) {
 	}
 }
 
-// collectOwn adds metrics that ZooKeeper does not have: whether this server is the leader and serves clients,
+// collectZabkeeperMetrics adds metrics that ZooKeeper does not have: whether this server is the leader and serves clients,
 // and histograms of the duration of writes and syncs.
-func (c metrics) collectOwn(out chan<- prometheus.Metric) {
+func (c metrics) collectZabkeeperMetrics(out chan<- prometheus.Metric) {
 	flag := func(name, help string, on bool) {
 		value := 0.0
 		if on {
@@ -119,20 +119,20 @@ func (c metrics) collectOwn(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(prometheus.NewDesc("clock_seconds", "The server's wall clock, in seconds since 1970.",
 		nil, nil), prometheus.GaugeValue, float64(c.m.wallMs())/1000)
 	flag("members_differ", "1 while the members differ from this server's edited node table, otherwise 0.", status.membersDiffer)
-	reload := c.m.lastReload()
+	reload := c.m.lastReloadProblems()
 	flag("reload_failed", "1 if the last reload of the settings has failed, otherwise 0.", reload.Failed())
 	flag("restart_pending", "1 while settings that the last reload has read need a restart, otherwise 0.", len(reload.RestartPending) > 0)
-	histogram(out, "write_duration_seconds", "Time from the arrival of a write to its reply.",
+	emitHistogram(out, "write_duration_seconds", "Time from the arrival of a write to its reply.",
 		c.m.clientCounters().Writes.Get())
-	histogram(out, "fsync_duration_seconds", "Time to write and sync the log.", c.m.engineCounters().Fsync.Get())
+	emitHistogram(out, "fsync_duration_seconds", "Time to write and sync the log.", c.m.engineCounters().Fsync.Get())
 }
 
-func histogram(out chan<- prometheus.Metric, name, help string, h latency.Histogram) {
+func emitHistogram(out chan<- prometheus.Metric, name, help string, h latency.Histogram) {
 	buckets := map[float64]uint64{}
 	total := uint64(0)
 	for i, n := range h.Counts[:latency.Buckets-1] {
 		total += n
-		buckets[latency.Bound(i).Seconds()] = total
+		buckets[latency.BucketUpperBound(i).Seconds()] = total
 	}
 	out <- prometheus.MustNewConstHistogram(prometheus.NewDesc(name, help, nil, nil), h.Count, h.Total.Seconds(), buckets)
 }

@@ -50,7 +50,7 @@ func countSlow(h latency.Histogram, limit time.Duration) (d durations) {
 	d.total = h.Total
 	for i, n := range h.Counts {
 		d.all += n
-		if i > 0 && latency.Bound(i-1) >= limit {
+		if i > 0 && latency.BucketUpperBound(i-1) >= limit {
 			d.slow += n
 		}
 	}
@@ -105,8 +105,8 @@ func (r *history) add(c counts, measured []diskSpace) {
 	}
 }
 
-// since returns the counts at the beginning of a window. They are 0 if the server has started within it.
-func (r *history) since(window time.Duration) counts {
+// countsAtWindowStart returns the counts at the beginning of a window. They are 0 if the server has started within it.
+func (r *history) countsAtWindowStart(window time.Duration) counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	i := len(r.samples) - int(window/sampleEvery)
@@ -130,16 +130,16 @@ func (m *Monitor) samplePeriodically() {
 	}
 }
 
-func (m *Monitor) observeRecent(found *observations, now counts) {
-	before := m.recent.since(longWindow)
+func (m *Monitor) reportRecentInstability(found *observations, now counts) {
+	before := m.recent.countsAtWindowStart(longWindow)
 	if n := now.elections - before.elections; n > toleratedCount {
 		found.add(diagnosis.LeaderChanges, "it has looked for a leader %d times in the last %s", n, formatWindow(longWindow))
 	}
 	if n := now.pauses - before.pauses; n > toleratedCount {
 		found.add(diagnosis.Pauses, "its process was paused %d times in the last %s", n, formatWindow(longWindow))
 	}
-	before = m.recent.since(shortWindow)
-	m.recent.observeFsyncs(found, now)
+	before = m.recent.countsAtWindowStart(shortWindow)
+	m.recent.reportSlowFsyncs(found, now)
 	if d := now.writes.since(before.writes); d.tooSlow() {
 		found.add(diagnosis.SlowRequests, "%d of %d writes in the last %s took more than %v", d.slow, d.all, formatWindow(shortWindow), slowWrite)
 	}
@@ -148,15 +148,15 @@ func (m *Monitor) observeRecent(found *observations, now counts) {
 	}
 }
 
-// observeFsyncs reports a disk of which a few fsyncs are very slow, or most are slow.
-func (r *history) observeFsyncs(found *observations, now counts) {
+// reportSlowFsyncs reports a disk of which a few fsyncs are very slow, or most are slow.
+func (r *history) reportSlowFsyncs(found *observations, now counts) {
 	const evidence = "%d of %d syncs in the last %s took more than %v"
-	if d := now.fsyncs.since(r.since(shortWindow).fsyncs); d.tooSlow() {
+	if d := now.fsyncs.since(r.countsAtWindowStart(shortWindow).fsyncs); d.tooSlow() {
 		found.add(diagnosis.SlowDisk, evidence, d.slow, d.all, formatWindow(shortWindow), slowSync)
 		return
 	}
 	for _, window := range slices.Backward(speedWindows[:]) {
-		before := r.since(window)
+		before := r.countsAtWindowStart(window)
 		if all, long := now.fsyncs.since(before.fsyncs).all, now.longFsyncs-before.longFsyncs; long > toleratedCount && 2*long > all {
 			found.add(diagnosis.SlowDisk, evidence, long, all, formatWindow(window), engine.LongFsync)
 			return
@@ -167,7 +167,7 @@ func (r *history) observeFsyncs(found *observations, now counts) {
 // meanMs returns the mean of the latest durations, or 0 if there are none in shortWindow.
 func (r *history) meanMs(now counts, of func(counts) durations) float64 {
 	for _, window := range speedWindows {
-		if d := of(now).since(of(r.since(window))); d.all > 0 {
+		if d := of(now).since(of(r.countsAtWindowStart(window))); d.all > 0 {
 			return float64((d.total/time.Duration(d.all)).Microseconds()+1) / 1000 // rounded up, so that it is never 0
 		}
 	}

@@ -19,7 +19,7 @@ func TestSpeedFollowsADiskThatBecomesSlow(t *testing.T) {
 			}
 			r.add(now, nil)
 		}
-		r.observeFsyncs(&found, now)
+		r.reportSlowFsyncs(&found, now)
 		return found, r.meanMs(now, func(c counts) durations { return c.fsyncs })
 	}
 	found, ms := pass(longWindow, 5000, time.Millisecond)

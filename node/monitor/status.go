@@ -58,7 +58,7 @@ var unavailableOnStandIn = []string{"dump", "hash", "last_snapshot", "oper", "re
 // a ZooKeeper.
 var ErrStandIn = errors.New("this is not available while the server stands in for a ZooKeeper; ask the ZooKeeper that leads")
 
-func (m *Monitor) isUnavailable(name string) bool {
+func (m *Monitor) isUnavailableOnStandIn(name string) bool {
 	return m.standIn != nil && slices.Contains(unavailableOnStandIn, name)
 }
 
@@ -140,12 +140,12 @@ func (m *Monitor) conns() []*clients.Conn {
 	return m.clients.Connections()
 }
 
-// resetConnections resets the statistics of each connection.
-func (m *Monitor) resetConnections() {
+// resetConnectionStats resets the statistics of each connection.
+func (m *Monitor) resetConnectionStats() {
 	if m.standIn != nil {
 		return
 	}
-	m.clients.ResetConnections()
+	m.clients.ResetConnectionStats()
 }
 
 // resetStats resets the statistics of the server.
@@ -153,7 +153,7 @@ func (m *Monitor) resetStats() {
 	if m.standIn != nil {
 		return
 	}
-	m.clients.UpdateCounters() // otherwise earlier reads would be counted after the reset
+	m.clients.FlushConnCounters() // otherwise earlier reads would be counted after the reset
 	m.clients.Counters.Reads.Reset()
 	m.clients.Counters.Writes.Reset()
 	m.clients.ResetTraffic()

@@ -64,9 +64,9 @@ func TestStandInAnswersEveryRoute(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"/metrics", "/livez", "/readyz", "/healthz?verbose"} {
-		check(m.Handler(), http.MethodGet, path, false)
+		check(m.MetricsAndHealthHandler(), http.MethodGet, path, false)
 	}
-	admin := m.Commands("/commands", Trees{})
+	admin := m.AdminCommandHandler("/commands", Trees{})
 	for _, c := range commands {
 		check(admin, http.MethodGet, "/commands/"+c.name, slices.Contains(unavailableOnStandIn, c.name))
 	}

@@ -56,14 +56,14 @@ func (m *Monitor) answerFourLetterWord(word string, c *clients.Conn) string {
 	if m.status().Mode == state.Closed {
 		return notServing
 	}
-	if refusal := m.refuseListing(word, c); refusal != "" {
+	if refusal := m.znodeListingRefusal(word, c); refusal != "" {
 		return refusal
 	}
 	switch word {
 	case "srvr":
-		return m.srvrHeading() + m.answerSrvr()
+		return m.srvrHeading() + m.srvrStatistics()
 	case "stat":
-		return m.srvrHeading() + m.answerStatClients(c) + m.answerSrvr()
+		return m.srvrHeading() + m.statClientList(c) + m.srvrStatistics()
 	case "mntr":
 		return m.answerMntr()
 	case "conf":
@@ -71,7 +71,7 @@ func (m *Monitor) answerFourLetterWord(word string, c *clients.Conn) string {
 	case "cons":
 		return m.answerCons()
 	case "crst":
-		m.resetConnections()
+		m.resetConnectionStats()
 		return "Connection stats reset.\n"
 	case "srst":
 		m.resetStats()
@@ -169,12 +169,12 @@ func (m *Monitor) srvrHeading() string {
 	return s
 }
 
-func (m *Monitor) answerSrvr() string {
+func (m *Monitor) srvrStatistics() string {
 	status := m.status()
 	requests := m.requestStats()
 	nodes := m.znodeCount()
 	l := requests.latency
-	s := fmt.Sprintf("Latency min/avg/max: %d/%s/%d\n", l.Min.Milliseconds(), formatDecimal(l.Mean()), l.Max.Milliseconds())
+	s := fmt.Sprintf("Latency min/avg/max: %d/%s/%d\n", l.Min.Milliseconds(), formatDecimal(l.MeanMillis()), l.Max.Milliseconds())
 	s += fmt.Sprintf("Received: %d\nSent: %d\n", requests.traffic.Received, requests.traffic.Sent)
 	s += fmt.Sprintf("Connections: %d\nOutstanding: %d\n", status.Clients, requests.outstanding)
 	s += fmt.Sprintf("Zxid: %s\nMode: %s\nNode count: %d\n", status.Applied, status.role(), nodes)
@@ -182,11 +182,11 @@ func (m *Monitor) answerSrvr() string {
 		last, shortest, longest := m.proposalSizes()
 		s += fmt.Sprintf("Proposal sizes last/min/max: %d/%d/%d\n", last, shortest, longest)
 	}
-	return s + m.extraLines(&status)
+	return s + m.srvrWarningLines(&status)
 }
 
-// extraLines returns the lines that ZooKeeper does not have. They come last, because monitoring agents read the others by position.
-func (m *Monitor) extraLines(status *Status) (s string) {
+// srvrWarningLines returns the lines that ZooKeeper does not have. They come last, because monitoring agents read the others by position.
+func (m *Monitor) srvrWarningLines(status *Status) (s string) {
 	if why := cmp.Or(m.mirrorWaitReason(), status.Waiting); why != "" {
 		s += "Waiting: " + why + "\n"
 	}
@@ -243,16 +243,16 @@ func (m *Monitor) dumpSessions(b *strings.Builder) {
 	local := m.opt.LocalSessions || m.status().Mode == state.ReadOnly
 	if local {
 		sessions := m.clients.LocalSessions()
-		dumpList(b, "Local", sessions)
+		writeSessionList(b, "Local", sessions)
 	}
 	sessions := slices.Collect(t.SessionsAfter(0))
 	if expires {
 		if local {
 			b.WriteString("Global ")
 		}
-		dumpSets(b, sessions)
+		writeSessionsByTimeout(b, sessions)
 	} else {
-		dumpList(b, "Global", sessions)
+		writeSessionList(b, "Global", sessions)
 	}
 	owners, lines := 0, strings.Builder{}
 	for _, s := range sessions {
@@ -264,16 +264,16 @@ func (m *Monitor) dumpSessions(b *strings.Builder) {
 	fmt.Fprintf(b, "ephemeral nodes dump:\nSessions with Ephemerals (%d):\n%s", owners, lines.String())
 }
 
-func dumpList(b *strings.Builder, kind string, sessions []tree.Session) {
+func writeSessionList(b *strings.Builder, kind string, sessions []tree.Session) {
 	fmt.Fprintf(b, "%s Sessions(%d):\n", kind, len(sessions))
 	for _, s := range sessions {
 		fmt.Fprintf(b, "0x%x\t%dms\n", s.ID, s.TimeoutMs)
 	}
 }
 
-// dumpSets lists sessions in the format that ZooKeeper uses on the server that expires sessions. ZooKeeper has one set
+// writeSessionsByTimeout lists sessions in the format that ZooKeeper uses on the server that expires sessions. ZooKeeper has one set
 // for each expiry time; here there is one for each timeout.
-func dumpSets(b *strings.Builder, sessions []tree.Session) {
+func writeSessionsByTimeout(b *strings.Builder, sessions []tree.Session) {
 	sets := map[int32][]uint64{}
 	for _, s := range sessions {
 		sets[s.TimeoutMs] = append(sets[s.TimeoutMs], s.ID)

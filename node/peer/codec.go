@@ -209,11 +209,11 @@ func (e *encoder) flag(b bool) {
 	e.uint(v)
 }
 
-// messages decodes the payload of a frame that the given server has sent, and calls fn for each message in order. The
+// forEachMessage decodes the payload of a frame that the given server has sent, and calls fn for each message in order. The
 // fields Runs, Config and Payload of each message share their memory with the frame.
-func (d *decoder) messages(from zxid.ServerID, fn func(*zab.Message) error) error {
+func (d *decoder) forEachMessage(from zxid.ServerID, fn func(*zab.Message) error) error {
 	known := func(kind uint64) bool { return kind <= math.MaxUint8 && layoutOf(zab.Kind(kind)).known }
-	return d.each(known, func(kind uint64, elements int) error {
+	return d.forEachKnownKind(known, func(kind uint64, elements int) error {
 		m := &zab.Message{Kind: zab.Kind(kind)}
 		d.message(from, m, elements)
 		if d.err != nil {
@@ -223,9 +223,9 @@ func (d *decoder) messages(from zxid.ServerID, fn func(*zab.Message) error) erro
 	})
 }
 
-// each calls fn for every message in a frame. It reads the message's first element, which is the kind, and fn reads the
+// forEachKnownKind calls fn for every message in a frame. It reads the message's first element, which is the kind, and fn reads the
 // others. It skips unknown kinds, which come from newer servers.
-func (d *decoder) each(known func(kind uint64) bool, fn func(kind uint64, elements int) error) error {
+func (d *decoder) forEachKnownKind(known func(kind uint64) bool, fn func(kind uint64, elements int) error) error {
 	for count := 1; d.remaining() > 0; count++ {
 		if count > MessagesPerFrameMax {
 			return fmt.Errorf("%w: more than %d messages in a frame", ErrTooLong, MessagesPerFrameMax)

@@ -63,7 +63,7 @@
 //
 // # Limits
 //
-// No method of a Transport blocks, except Request, ProbeLeaderPortVia and Close. A link is closed if its queue exceeds 64 MiB. A full
+// No method of a Transport blocks, except Request, AskFollowerToProbe and Close. A link is closed if its queue exceeds 64 MiB. A full
 // election queue drops its oldest heartbeat. A snapshot is at most 2 MiB ahead of the receiver's disk. Dials to
 // different peers never wait for each other.
 package peer

@@ -72,7 +72,7 @@ func TestAnswerHasTheHostThatWasReached(t *testing.T) {
 
 func TestHelloNamesTheRelease(t *testing.T) {
 	transport := &Transport{opt: Options{Cluster: func() (none [16]byte) { return none }}}
-	if got := transport.hello(portElection, nil).Release; got != product.SourceVersion() {
+	if got := transport.newOwnHello(portElection, nil).Release; got != product.SourceVersion() {
 		t.Errorf("got %q, want %q", got, product.SourceVersion())
 	}
 }

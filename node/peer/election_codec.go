@@ -8,8 +8,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// flagsOf returns the flags of an election message, the lowest bit first.
-func flagsOf(m *election.Message) [5]*bool {
+// electionFlagFields returns the flags of an election message, the lowest bit first.
+func electionFlagFields(m *election.Message) [5]*bool {
 	return [...]*bool{&m.Established, &m.Live, &m.Eligible, &m.Connected, &m.Blank}
 }
 
@@ -35,7 +35,7 @@ func appendElection(dst []byte, m *election.Message) []byte {
 	e := newEncoder(dst)
 	invariant.Assert(len(m.Heard) <= heardMax, "an election message names too many servers")
 	var flags uint64
-	for i, set := range flagsOf(m) {
+	for i, set := range electionFlagFields(m) {
 		if *set {
 			flags |= 1 << i
 		}
@@ -83,7 +83,7 @@ func appendElection(dst []byte, m *election.Message) []byte {
 func decodeElection(p []byte, fn func(*election.Message) error) error {
 	d := newDecoder(p)
 	known := func(kind uint64) bool { return kind >= uint64(election.Heartbeat) && kind <= uint64(election.Withdraw) }
-	return d.each(known, func(kind uint64, elements int) error {
+	return d.forEachKnownKind(known, func(kind uint64, elements int) error {
 		m := &election.Message{Kind: election.Kind(kind)}
 		d.election(m, elements)
 		if d.err != nil {
@@ -104,7 +104,7 @@ func (d *decoder) election(m *election.Message, n int) {
 	m.Leader = zxid.ServerID(d.uint(1<<32 - 1))
 	m.LeaderEpoch = d.epoch()
 	flags := d.uint(1<<64 - 1) // later versions may use more flags
-	for i, set := range flagsOf(m) {
+	for i, set := range electionFlagFields(m) {
 		*set = flags&(1<<i) != 0
 	}
 	heard := d.array(0)

@@ -58,7 +58,7 @@ func (s *electionSender) send(m *election.Message) {
 	if m.Kind == election.Heartbeat && s.sendDirectly(m) {
 		return
 	}
-	s.push(m)
+	s.enqueueDroppingOldest(m)
 }
 
 // sendDirectly writes m on the caller's goroutine, which saves waking another thread. It returns false if m must be queued.
@@ -97,9 +97,9 @@ func (s *electionSender) forbidDirectWrites() (unsent []byte) {
 	return unsent
 }
 
-// push queues m. If the queue is full, it drops the oldest heartbeat, because a newer one replaces it. If the queue has
+// enqueueDroppingOldest queues m. If the queue is full, it drops the oldest heartbeat, because a newer one replaces it. If the queue has
 // no heartbeat, it drops the oldest message.
-func (s *electionSender) push(m *election.Message) {
+func (s *electionSender) enqueueDroppingOldest(m *election.Message) {
 	copied := *m
 	copied.Heard = slices.Clone(m.Heard)
 	s.mu.Lock()
@@ -113,7 +113,7 @@ func (s *electionSender) push(m *election.Message) {
 	signal(s.wake)
 }
 
-func (s *electionSender) take(into []election.Message) []election.Message {
+func (s *electionSender) takeQueued(into []election.Message) []election.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	into = append(into[:0], s.queue...)
@@ -126,7 +126,7 @@ func (s *electionSender) take(into []election.Message) []election.Message {
 func (s *electionSender) run() {
 	defer s.cancel()
 	if len(s.peer.Addresses) == 0 {
-		s.awaitReturnConnections()
+		s.sendOnReturnConnections()
 		return
 	}
 	var retry backoff
@@ -147,7 +147,7 @@ func (s *electionSender) run() {
 			if s.t.opt.CallsOnly && h.awaitsReturn {
 				s.serveWithReturnConnection(conn, address)
 			} else {
-				s.serve(conn)
+				s.sendUntilDisconnected(conn)
 			}
 			if time.Since(started) > stableAfter {
 				// The connection was stable, so redial without a pause. If the peer has crashed, the next attempt shows
@@ -162,7 +162,7 @@ func (s *electionSender) run() {
 			}
 		}
 		// The pause ends early if the peer has connected again, so that it gets messages at once.
-		if pause(s.ctx, retry.next(), s.peerIsBack) {
+		if sleepUnlessSignaled(s.ctx, retry.next(), s.peerIsBack) {
 			retry.reset()
 		}
 	}
@@ -171,7 +171,7 @@ func (s *electionSender) run() {
 // dropQueued drops the messages that have waited for a connection, because an outdated election message does more harm
 // than a lost one.
 func (s *electionSender) dropQueued() {
-	s.t.Counters.ElectionDropped.Add(uint64(len(s.take(nil))))
+	s.t.Counters.ElectionDropped.Add(uint64(len(s.takeQueued(nil))))
 	for len(s.askFrames) > 0 {
 		<-s.askFrames
 	}
@@ -199,9 +199,9 @@ func (s *electionSender) reconnectIfIncarnationChanged(incoming zab.Incarnation)
 	}
 }
 
-// serve sends queued messages until the connection fails. The peer sends nothing on it, so a read returns
+// sendUntilDisconnected sends queued messages until the connection fails. The peer sends nothing on it, so a read returns
 // only when the connection has ended.
-func (s *electionSender) serve(c *connection) {
+func (s *electionSender) sendUntilDisconnected(c *connection) {
 	defer context.AfterFunc(s.ctx, func() { socket.Abort(c) })()
 	timeout := electionTimeout + s.t.dialTimeouts.Allowance(s.peer.ID)
 	socket.LimitUnacknowledged(c, timeout)
@@ -230,7 +230,7 @@ func (s *electionSender) serve(c *connection) {
 			return
 		}
 		frame = append(frame[:0], s.forbidDirectWrites()...)
-		batch = s.take(batch)
+		batch = s.takeQueued(batch)
 		for i := range batch {
 			payload = appendElection(payload, &batch[i])
 			if i == len(batch)-1 || len(payload) > ElectionFrameBytesMax/2 {
@@ -244,8 +244,8 @@ func (s *electionSender) serve(c *connection) {
 	}
 }
 
-// receiveElection receives election messages from a peer. A newer connection of the same peer replaces this one.
-func (t *Transport) receiveElection(c *connection, h Hello) {
+// serveIncomingElectionConn receives election messages from a peer. A newer connection of the same peer replaces this one.
+func (t *Transport) serveIncomingElectionConn(c *connection, h Hello) {
 	defer closeOnCancel(t.ctx, c)()
 	if !t.replaceElectionConn(h, c) {
 		socket.Abort(c)

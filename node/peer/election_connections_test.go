@@ -57,7 +57,7 @@ func TestHeartbeatWakesNoSender(t *testing.T) {
 
 	s.send(&election.Message{Kind: election.Election, From: 1, Round: 2})
 	s.send(&election.Message{Kind: election.Heartbeat, From: 1, Round: 3})
-	if queued := s.take(nil); len(queued) != 2 {
+	if queued := s.takeQueued(nil); len(queued) != 2 {
 		t.Errorf("%d messages are queued, want 2: a heartbeat must not overtake", len(queued))
 	}
 }
@@ -80,6 +80,6 @@ func TestHeartbeatsKeepTheirOrderWhenTheSocketIsFull(t *testing.T) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer s.cancel()
-	wg.Go(func() { s.serve(&connection{Conn: near}) })
+	wg.Go(func() { s.sendUntilDisconnected(&connection{Conn: near}) })
 	expectRounds(t, far, round)
 }

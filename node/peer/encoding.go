@@ -170,8 +170,8 @@ func (d *decoder) take(n int) []byte {
 	return d.p[at : at+n : at+n]
 }
 
-// id reads 16 bytes.
-func (d *decoder) id(to *[16]byte) {
+// read16ByteID reads 16 bytes.
+func (d *decoder) read16ByteID(to *[16]byte) {
 	b := d.bin()
 	if d.err == nil && len(b) != len(to) {
 		d.fail("id of %d bytes, want %d", len(b), len(to))

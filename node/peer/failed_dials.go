@@ -27,8 +27,8 @@ const (
 	stepHello  dialStep = "hello"
 )
 
-// stepOfDial returns the step in which Options.Dial has failed.
-func stepOfDial(err error) dialStep {
+// failedDialStep returns the step in which Options.Dial has failed.
+func failedDialStep(err error) dialStep {
 	if _, is := errors.AsType[*net.DNSError](err); is {
 		return stepLookup
 	}
@@ -45,8 +45,8 @@ func isTimeout(err error) bool {
 // repeatedWords matches the beginning of an error that adds nothing to the address and the step.
 var repeatedWords = regexp.MustCompile(`^(peer|TLS with \S+): `)
 
-// describeFailure returns the end of a sentence that begins with "cannot connect to server N".
-func describeFailure(address string, step dialStep, err error) string {
+// describeDialFailure returns the end of a sentence that begins with "cannot connect to server N".
+func describeDialFailure(address string, step dialStep, err error) string {
 	// A TLS refusal may arrive only during a later step, but it still counts as a failed handshake.
 	if _, is := errors.AsType[*EncryptionError](err); is {
 		step = stepTLS
@@ -83,9 +83,9 @@ type failedDial struct {
 
 func (f failedDial) isRecent() bool { return time.Since(f.at) < failedDialLifetime }
 
-// update records the result of a dial. A refused hello counts as a success here: the connection works, and the Handler
+// recordResult records the result of a dial. A refused hello counts as a success here: the connection works, and the Handler
 // reports the refusal.
-func (d *failedDials) update(to peerPort, address string, step dialStep, err error) {
+func (d *failedDials) recordResult(to peerPort, address string, step dialStep, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil || errors.Is(err, ErrHello) {
@@ -101,13 +101,13 @@ func (d *failedDials) update(to peerPort, address string, step dialStep, err err
 		d.last = map[peerPort]failedDial{}
 	}
 	maps.DeleteFunc(d.last, func(_ peerPort, f failedDial) bool { return !f.isRecent() })
-	text := fmt.Sprintf("cannot connect to the %v of server %d %s", to.port, to.id, describeFailure(address, step, err))
+	text := fmt.Sprintf("cannot connect to the %v of server %d %s", to.port, to.id, describeDialFailure(address, step, err))
 	d.last[to] = failedDial{time.Now(), text}
 }
 
-// FailedDials says, for each peer to which this server has recently failed to connect, at which
+// DescribeFailedDials says, for each peer to which this server has recently failed to connect, at which
 // port and in which step.
-func (t *Transport) FailedDials() (texts []string) {
+func (t *Transport) DescribeFailedDials() (texts []string) {
 	byServer := t.FailedDialsByServer()
 	for _, id := range slices.Sorted(maps.Keys(byServer)) {
 		texts = append(texts, byServer[id])
@@ -115,7 +115,7 @@ func (t *Transport) FailedDials() (texts []string) {
 	return texts
 }
 
-// FailedDialsByServer is FailedDials with the number of each peer.
+// FailedDialsByServer is DescribeFailedDials with the number of each peer.
 func (t *Transport) FailedDialsByServer() map[uint32]string {
 	texts := map[uint32]string{}
 	peers := t.roster.Load().peers

@@ -16,7 +16,7 @@ type handshakes struct {
 	open []net.Conn
 }
 
-func (h *handshakes) begin(c net.Conn) {
+func (h *handshakes) addEvictingIfFull(c net.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.open) >= handshakesMax {
@@ -27,7 +27,7 @@ func (h *handshakes) begin(c net.Conn) {
 	h.open = append(h.open, c)
 }
 
-func (h *handshakes) end(c net.Conn) {
+func (h *handshakes) remove(c net.Conn) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.open = slices.DeleteFunc(h.open, func(o net.Conn) bool { return o == c })

@@ -232,7 +232,7 @@ func AppendMessage(dst []byte, from zxid.ServerID, m *zab.Message) []byte {
 
 // DecodeMessages decodes the payload of a frame.
 func DecodeMessages(p []byte, from zxid.ServerID, fn func(*zab.Message) error) error {
-	return newDecoder(p).messages(from, fn)
+	return newDecoder(p).forEachMessage(from, fn)
 }
 
 func (t *Transport) linkCount() int {

@@ -165,9 +165,9 @@ func decodeHello(p []byte) (Hello, error) {
 	if d.err == nil && n < 10 {
 		return h, fmt.Errorf("%w: hello of %d elements, want 10", ErrMalformed, n)
 	}
-	d.id(&h.Cluster)
+	d.read16ByteID(&h.Cluster)
 	h.Server = zxid.ServerID(d.uint(1<<32 - 1))
-	d.id((*[16]byte)(&h.Incarnation))
+	d.read16ByteID((*[16]byte)(&h.Incarnation))
 	h.Boot = d.uint(1<<64 - 1)
 	h.TableHash = d.uint(1<<64 - 1)
 	h.TableText = string(d.bin())
@@ -200,7 +200,7 @@ func decodeHello(p []byte) (Hello, error) {
 	return h, d.err
 }
 
-func (t *Transport) hello(p port, refused error) *Hello {
+func (t *Transport) newOwnHello(p port, refused error) *Hello {
 	h := &Hello{
 		Version:     protocolVersion,
 		Cluster:     t.opt.Cluster(),
@@ -235,17 +235,17 @@ func (t *Transport) hello(p port, refused error) *Hello {
 
 // helloReplyTo returns this server's hello for a server that has introduced itself with h.
 func (t *Transport) helloReplyTo(h *Hello, p port, refused error) *Hello {
-	own := t.hello(p, refused)
+	own := t.newOwnHello(p, refused)
 	own.awaitsReturn = h.CallsOnly
 	own.refusalCode = refusal.CodeFor(refused, uint32(h.Server))
 	if h.ReachedAt != "" {
-		own.TableText = withHost(own.TableText, h.Server, h.ReachedAt)
+		own.TableText = replaceHostInNodeTable(own.TableText, h.Server, h.ReachedAt)
 	}
 	return own
 }
 
-// withHost returns the text of a node table with another host in one server's row.
-func withHost(table string, id zxid.ServerID, host string) string {
+// replaceHostInNodeTable returns the text of a node table with another host in one server's row.
+func replaceHostInNodeTable(table string, id zxid.ServerID, host string) string {
 	rows := strings.Split(table, "\n")
 	for i, row := range rows {
 		words := strings.Fields(row)
@@ -263,7 +263,7 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 	h.Dialled = want != 0
 	switch {
 	case h.refusal != "":
-		return false, t.refusalIn(h)
+		return false, t.refusalErrorFromHello(h)
 	case h.elements < helloElementsMin:
 		return false, refusal.Errorf("%w: server %d runs a release that is too old for a cluster with %s; upgrade one release at a time, "+
 			"or stop all servers and then start all of them with the new version", ErrVersion, h.Server, product.SourceVersion())
@@ -284,15 +284,15 @@ func (t *Transport) checkHello(h *Hello, p port, want zxid.ServerID) (replace bo
 	}
 	if replace, err = t.opt.CheckHello(h); err != nil {
 		if _, uncertain := errors.AsType[*RetryLaterError](err); uncertain {
-			t.repeatHandshake(h.Server)
+			t.redialElectionPort(h.Server)
 		}
 		err = &refusal.Error{Reason: err}
 	}
 	return replace, err
 }
 
-// refusalIn returns why the sender of a hello has refused this server.
-func (t *Transport) refusalIn(h *Hello) error {
+// refusalErrorFromHello returns why the sender of a hello has refused this server.
+func (t *Transport) refusalErrorFromHello(h *Hello) error {
 	self := uint32(t.opt.Self)
 	if h.elements < helloElements {
 		h.refusalCode = refusal.InWords(h.refusal, self)
@@ -309,8 +309,8 @@ func (e *RetryLaterError) Error() string { return e.Err.Error() }
 // Unwrap returns the reason.
 func (e *RetryLaterError) Unwrap() error { return e.Err }
 
-// repeatHandshake reconnects to a peer's server_port, so that both introduce themselves again.
-func (t *Transport) repeatHandshake(id zxid.ServerID) {
+// redialElectionPort reconnects to a peer's server_port, so that both introduce themselves again.
+func (t *Transport) redialElectionPort(id zxid.ServerID) {
 	if s := t.roster.Load().senders[id]; s != nil {
 		signal(s.reconnect)
 	}

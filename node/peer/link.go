@@ -90,10 +90,10 @@ func (t *Transport) runLink(l *link, accepted bool) {
 	}
 	t.partials.offerResume(l)
 	t.opt.Handler.LinkUp(l.id, l.peer, l.incarnation)
-	l.goroutines.Go(l.write)
-	l.fail(l.read())
+	l.goroutines.Go(l.writeLoop)
+	l.fail(l.readLoop())
 	l.goroutines.Wait()
-	l.abandonQueue()
+	l.failQueuedSnapshots()
 	t.mu.Lock()
 	delete(t.links, l.id)
 	if t.accepted[l.peer] == l {
@@ -106,7 +106,7 @@ func (t *Transport) runLink(l *link, accepted bool) {
 }
 
 // fail closes the link at once. Only the first reason is kept. If the link is draining, the reason that was passed to
-// link.drain takes precedence, because the read error is then only a result of draining.
+// link.closeAfterFlush takes precedence, because the read error is then only a result of draining.
 func (l *link) fail(why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -124,8 +124,8 @@ func (l *link) fail(why error) {
 	socket.Abort(l.conn)
 }
 
-// drain closes the link once the queue is empty, and at the latest after closeTimeout and two round trips.
-func (l *link) drain(why error) {
+// closeAfterFlush closes the link once the queue is empty, and at the latest after closeTimeout and two round trips.
+func (l *link) closeAfterFlush(why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.draining != nil || l.why != nil {
@@ -133,10 +133,10 @@ func (l *link) drain(why error) {
 	}
 	l.draining = why
 	l.drainTimer = time.AfterFunc(l.t.opt.closeTimeout+l.t.dialTimeouts.Allowance(l.peer), func() { l.fail(why) })
-	l.signal()
+	l.wakeWriter()
 }
 
-func (l *link) signal() { signal(l.wake) }
+func (l *link) wakeWriter() { signal(l.wake) }
 
 // signal wakes the goroutine that receives from c. If that goroutine is not waiting now, its next wait ends at once.
 func signal(c chan struct{}) {
@@ -146,8 +146,8 @@ func signal(c chan struct{}) {
 	}
 }
 
-// abandonQueue reports the failure of snapshots that were still queued.
-func (l *link) abandonQueue() {
+// failQueuedSnapshots reports the failure of snapshots that were still queued.
+func (l *link) failQueuedSnapshots() {
 	l.mu.Lock()
 	unsent := l.queue[l.head:]
 	l.queue, l.head = nil, 0
@@ -159,9 +159,9 @@ func (l *link) abandonQueue() {
 	}
 }
 
-// read delivers messages until the connection ends. Messages that arrive in one read of the socket are
+// readLoop delivers messages until the connection ends. Messages that arrive in one read of the socket are
 // delivered together.
-func (l *link) read() error {
+func (l *link) readLoop() error {
 	var batch []*zab.Message
 	deliver := func() {
 		if len(batch) > 0 && !l.closing() {
@@ -181,7 +181,7 @@ func (l *link) read() error {
 		return err
 	}
 	d, frames := newDecoder(nil), l.conn.frames
-	frames.onPartial = l.reportPartialMessage
+	frames.onPartial = l.reportBytesArriving
 	for bytes := 0; ; {
 		p, err := frames.next()
 		if err != nil {
@@ -190,22 +190,22 @@ func (l *link) read() error {
 		bytes += len(p)
 		d.reset(p)
 		aliased = false
-		if err := d.messages(l.peer, take); err != nil {
+		if err := d.forEachMessage(l.peer, take); err != nil {
 			return err
 		}
 		if !aliased {
 			frames.recycle(p)
 		}
-		if !frames.ready() || bytes > deliveryBytesMax || len(batch) > MessagesPerFrameMax {
+		if !frames.hasBufferedFrame() || bytes > deliveryBytesMax || len(batch) > MessagesPerFrameMax {
 			deliver()
 			bytes = 0
 		}
 	}
 }
 
-// reportPartialMessage tells the handler that bytes are coming in, although no message is complete yet. So a slow transfer is not
+// reportBytesArriving tells the handler that bytes are coming in, although no message is complete yet. So a slow transfer is not
 // mistaken for a dead server (rule bytes-are-life).
-func (l *link) reportPartialMessage() {
+func (l *link) reportBytesArriving() {
 	if now := time.Now(); now.Sub(l.lastArriving) >= arrivingEvery && !l.closing() {
 		l.lastArriving = now
 		l.t.opt.Handler.OnMessages(l.id, []*zab.Message{{Kind: zab.Arriving}})

@@ -48,7 +48,7 @@ func TestPushNeedsNoWriter(t *testing.T) {
 	frames := newFrameReader(far, FrameBytesMax)
 	for i := range 100 {
 		m := zab.Message{Kind: zab.Commit, Zxid: zxid.Zxid(i)}
-		if !l.send([]zab.Message{m}) {
+		if !l.enqueueAll([]zab.Message{m}) {
 			t.Fatal("the link has ended")
 		}
 		l.trySendQueued()

@@ -60,7 +60,7 @@ func TestCallerThatSkipsTheLogin(t *testing.T) {
 func TestCallersWithoutLoginDisplaceNoMember(t *testing.T) {
 	a, b, ab, _ := linked(t, func(a, b *Options) { a.Login, b.Login = loginWith("pw"), loginWith("pw") })
 	twin := callPort(t, b.opt.LeaderListener)
-	require.NoError(t, twin.writeHello(a.hello(portLeader, nil)))
+	require.NoError(t, twin.writeHello(a.newOwnHello(portLeader, nil)))
 	_, err := twin.readHello()
 	require.Error(t, err)
 

@@ -29,9 +29,9 @@ const (
 	obstacleBytesMax = 600
 )
 
-// ProbeLeaderPortVia asks a follower of this server to probe the leader_port of a candidate for leadership. It returns the address
+// AskFollowerToProbe asks a follower of this server to probe the leader_port of a candidate for leadership. It returns the address
 // and what has failed there. It returns "" if the follower has connected, or gives no usable reply.
-func (t *Transport) ProbeLeaderPortVia(follower, candidate zxid.ServerID) (obstacle string) {
+func (t *Transport) AskFollowerToProbe(follower, candidate zxid.ServerID) (obstacle string) {
 	ctx, cancel := context.WithTimeout(t.ctx, probeReplyWait)
 	defer cancel()
 	reply, _ := t.Request(ctx, follower, fmt.Appendf(nil, probeQuestion, candidate)) // empty after an error
@@ -42,7 +42,7 @@ func (t *Transport) ProbeLeaderPortVia(follower, candidate zxid.ServerID) (obsta
 	return obstacle
 }
 
-// handlePeerRequest handles a question from another server. If ProbeLeaderPortVia has sent the question, it probes and replies. It
+// handlePeerRequest handles a question from another server. If AskFollowerToProbe has sent the question, it probes and replies. It
 // passes all other questions to Options.Answer.
 func (t *Transport) handlePeerRequest(from zxid.ServerID, text []byte) []byte {
 	var candidate zxid.ServerID
@@ -74,10 +74,10 @@ func (t *Transport) dialledLink(to zxid.ServerID) *link {
 func (t *Transport) probeLeaderPort(candidate zxid.ServerID, leader *link) (obstacle string) {
 	for _, timeout := range []time.Duration{2*dialTimeout + t.dialTimeouts.Allowance(candidate), t.dialTimeouts.Longest()} {
 		if obstacle != "" {
-			pause(t.ctx, probeRetryDelay, nil)
+			sleepUnlessSignaled(t.ctx, probeRetryDelay, nil)
 		}
 		for _, place := range t.roster.Load().peers[candidate].Addresses {
-			address := t.resolveUnspecified(candidate, place.LeaderAddress)
+			address := t.replaceWildcardHost(candidate, place.LeaderAddress)
 			step, err := t.probeAddress(address, timeout, leader)
 			// A lack of file descriptors is no obstacle, because in a real election this server would free some by
 			// closing clients' connections.
@@ -85,7 +85,7 @@ func (t *Transport) probeLeaderPort(candidate zxid.ServerID, leader *link) (obst
 			if err == nil || lacksFiles || t.ctx.Err() != nil {
 				return ""
 			}
-			obstacle = describeFailure(address, step, err)
+			obstacle = describeDialFailure(address, step, err)
 		}
 	}
 	return obstacle
@@ -97,7 +97,7 @@ func (t *Transport) probeAddress(address string, timeout time.Duration, leader *
 	defer cancel()
 	conn, err := t.opt.Dial(ctx, "tcp", address)
 	if err != nil {
-		return stepOfDial(err), err
+		return failedDialStep(err), err
 	}
 	defer socket.Abort(conn)
 	defer closeOnCancel(t.ctx, conn)()

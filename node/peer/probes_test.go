@@ -38,26 +38,26 @@ func TestTrials(t *testing.T) {
 	candidate.await(2, true)
 
 	toLose.Store(2)
-	require.Empty(t, leader.ProbeLeaderPortVia(2, 3), "a server dials only for its leader")
+	require.Empty(t, leader.AskFollowerToProbe(2, 3), "a server dials only for its leader")
 	follower.Dial(1)
 	<-follower.ups
 	timedOut := "at " + target + ": the TCP connection timed out"
-	require.Equal(t, timedOut, leader.ProbeLeaderPortVia(2, 3))
+	require.Equal(t, timedOut, leader.AskFollowerToProbe(2, 3))
 	answer, err := leader.Request(t.Context(), 2, []byte("try leader_port 3"))
 	require.NoError(t, err)
 	require.Equal(t, "tried: ", string(answer), "released servers use these words")
 	toLose.Store(1)
-	require.Empty(t, leader.ProbeLeaderPortVia(2, 3), "one attempt may get lost")
-	require.Empty(t, leader.ProbeLeaderPortVia(7, 3), "a server that cannot be asked counts as good")
+	require.Empty(t, leader.AskFollowerToProbe(2, 3), "one attempt may get lost")
+	require.Empty(t, leader.AskFollowerToProbe(7, 3), "a server that cannot be asked counts as good")
 	require.Empty(t, candidate.ups)
 	require.Zero(t, candidate.Counters.HellosRefused.Load())
-	require.Empty(t, follower.FailedDials())
+	require.Empty(t, follower.DescribeFailedDials())
 
 	toLose.Store(1)
 	follower.Dial(3)
 	<-follower.failed
-	require.Equal(t, []string{"cannot connect to the leader_port of server 3 " + timedOut}, follower.FailedDials())
+	require.Equal(t, []string{"cannot connect to the leader_port of server 3 " + timedOut}, follower.DescribeFailedDials())
 	follower.Dial(3)
 	<-follower.ups
-	require.Empty(t, follower.FailedDials())
+	require.Empty(t, follower.DescribeFailedDials())
 }

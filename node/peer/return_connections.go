@@ -16,39 +16,39 @@ import (
 // peer that has no address (no Addresses), and always dials a peer that has one
 // (design note "A backup opens its own connections").
 
-// serveWithReturnConnection is like electionSender.serve, but for a peer that waits for a return connection. It keeps the return
-// connection only as long as c lasts, because after a reconnect the peer may run a release that does not support return
+// serveWithReturnConnection is like electionSender.sendUntilDisconnected, but for a peer that waits for a return connection. It
+// keeps the return connection only as long as c lasts, because after a reconnect the peer may run a release that does not support return
 // connections.
 func (s *electionSender) serveWithReturnConnection(c *connection, address string) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	var receiving sync.WaitGroup
-	receiving.Go(func() { s.keepReturnConnection(ctx, address) })
-	s.serve(c)
+	receiving.Go(func() { s.receiveOnReturnConnection(ctx, address) })
+	s.sendUntilDisconnected(c)
 	cancel()
 	receiving.Wait()
 }
 
-// keepReturnConnection receives the peer's messages until ctx ends.
-func (s *electionSender) keepReturnConnection(ctx context.Context, address string) {
+// receiveOnReturnConnection receives the peer's messages until ctx ends.
+func (s *electionSender) receiveOnReturnConnection(ctx context.Context, address string) {
 	var retry backoff
 	for ctx.Err() == nil {
 		if c, h, err := s.t.connect(ctx, s.peer.ID, address, portReturn); err == nil {
 			started := time.Now()
 			undo := closeOnCancel(ctx, c)
-			s.t.receiveElection(c, h)
+			s.t.serveIncomingElectionConn(c, h)
 			undo()
 			if time.Since(started) > stableAfter {
 				retry.reset()
 			}
 		}
-		pause(ctx, retry.next(), nil)
+		sleepUnlessSignaled(ctx, retry.next(), nil)
 	}
 }
 
 // serveElectionPort serves a connection that server_port has accepted.
 func (t *Transport) serveElectionPort(c *connection, h Hello) {
 	if !h.Receives {
-		t.receiveElection(c, h)
+		t.serveIncomingElectionConn(c, h)
 		return
 	}
 	// If SetPeers has not listed the caller yet, close the connection; the caller tries again.
@@ -72,9 +72,9 @@ func (s *electionSender) adoptReturnConnection(c *connection) bool {
 	return false
 }
 
-// awaitReturnConnections is used for a peer that has no address, and so cannot be dialed. It sends on each return
+// sendOnReturnConnections is used for a peer that has no address, and so cannot be dialed. It sends on each return
 // connection that the peer opens.
-func (s *electionSender) awaitReturnConnections() {
+func (s *electionSender) sendOnReturnConnections() {
 	for {
 		select {
 		case c := <-s.returns:
@@ -84,7 +84,7 @@ func (s *electionSender) awaitReturnConnections() {
 			}
 			s.dropQueued()
 			s.setPeerIncarnation(&Hello{Incarnation: c.incarnation, Present: c.present})
-			s.serve(c)
+			s.sendUntilDisconnected(c)
 		case <-s.ctx.Done():
 			return
 		}

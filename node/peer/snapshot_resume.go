@@ -41,10 +41,10 @@ type partialSnapshots struct {
 	expiry *time.Timer // not nil while the latest snapshot is kept
 }
 
-// open returns where to write a snapshot that begins or resumes.
-func (s *partialSnapshots) open(l *link, in *incomingSnapshot) (*partialSnapshot, error) {
+// resumeOrBegin returns where to write a snapshot that begins or resumes.
+func (s *partialSnapshots) resumeOrBegin(l *link, in *incomingSnapshot) (*partialSnapshot, error) {
 	s.mu.Lock()
-	p := s.release()
+	p := s.takeKept()
 	sameSnapshot := p != nil && p.from == l.peer && p.zxid == in.zxid && p.size == in.size
 	if sameSnapshot && in.resumeOffset == p.written {
 		s.mu.Unlock()
@@ -65,8 +65,8 @@ func (s *partialSnapshots) open(l *link, in *incomingSnapshot) (*partialSnapshot
 	return p, err
 }
 
-// release stops the expiry of the kept snapshot and returns it; nil if none is kept. s.mu is held.
-func (s *partialSnapshots) release() *partialSnapshot {
+// takeKept stops the expiry of the kept snapshot and returns it; nil if none is kept. s.mu is held.
+func (s *partialSnapshots) takeKept() *partialSnapshot {
 	if s.expiry == nil {
 		return nil
 	}
@@ -75,8 +75,8 @@ func (s *partialSnapshots) release() *partialSnapshot {
 	return s.latest
 }
 
-// keep keeps a snapshot whose link has ended, or aborts it if it cannot be resumed.
-func (s *partialSnapshots) keep(p *partialSnapshot, why error) {
+// keepOrAbort keeps a snapshot whose link has ended, or aborts it if it cannot be resumed.
+func (s *partialSnapshots) keepOrAbort(p *partialSnapshot, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_, resumable := p.sink.(ResumableSink)
@@ -91,7 +91,7 @@ func (s *partialSnapshots) keep(p *partialSnapshot, why error) {
 func (s *partialSnapshots) discard() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if p := s.release(); p != nil {
+	if p := s.takeKept(); p != nil {
 		p.sink.Abort()
 	}
 }
@@ -104,12 +104,12 @@ func (s *partialSnapshots) offerResume(l *link) {
 	defer s.mu.Unlock()
 	if p := s.latest; s.expiry != nil && p.from == l.peer {
 		l.resumeOffset = p.written
-		l.send([]zab.Message{{Kind: snapshotOffer, Zxid: p.zxid, Seq: uint64(p.written)}})
+		l.enqueueAll([]zab.Message{{Kind: snapshotOffer, Zxid: p.zxid, Seq: uint64(p.written)}})
 	}
 }
 
-// offeredResumeOffset returns the offset at which the receiver has offered to resume the snapshot, or 0. An offer is used only once.
-func (l *link) offeredResumeOffset(out *outgoingSnapshot) int64 {
+// takeResumeOffer returns the offset at which the receiver has offered to resume the snapshot, or 0. An offer is used only once.
+func (l *link) takeResumeOffer(out *outgoingSnapshot) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if m := l.offered; m != nil && m.Zxid == out.zxid && m.Seq <= uint64(out.size) {

@@ -38,7 +38,7 @@ func newOutgoingSnapshot(z zxid.Zxid, r io.ReaderAt, size int64, done func(error
 	}
 }
 
-func (l *link) sendSnapshot(out *outgoingSnapshot) bool {
+func (l *link) enqueueSnapshot(out *outgoingSnapshot) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.draining != nil || l.why != nil || l.queueBytes+messageOverhead > LinkQueueBytesMax {
@@ -46,7 +46,7 @@ func (l *link) sendSnapshot(out *outgoingSnapshot) bool {
 	}
 	l.queueBytes += messageOverhead
 	l.queue = append(l.queue, queued{bytes: messageOverhead, snapshot: out})
-	l.signal()
+	l.wakeWriter()
 	return true
 }
 
@@ -58,7 +58,7 @@ func (l *link) startSnapshot(out *outgoingSnapshot) {
 		l.mu.Lock()
 		l.outgoing = nil
 		l.mu.Unlock()
-		l.signal()
+		l.wakeWriter()
 		out.done(err)
 		if err != nil {
 			l.fail(err)
@@ -69,7 +69,7 @@ func (l *link) startSnapshot(out *outgoingSnapshot) {
 // streamSnapshot reads the snapshot and passes it to the writer piece by piece.
 func (l *link) streamSnapshot(out *outgoingSnapshot) error {
 	begin := zab.Message{Kind: snapshotBegin, Zxid: out.zxid, Seq: uint64(out.size)}
-	off, prefixSum := l.offeredResumeOffset(out), crc32.New(castagnoli)
+	off, prefixSum := l.takeResumeOffer(out), crc32.New(castagnoli)
 	if off > 0 {
 		begin.Kind = snapshotResume
 		if _, err := io.CopyN(prefixSum, io.NewSectionReader(out.r, 0, off), off); err != nil {
@@ -106,7 +106,7 @@ func (l *link) streamSnapshot(out *outgoingSnapshot) error {
 func (l *link) sendChunk(out *outgoingSnapshot, m zab.Message) error {
 	select {
 	case out.pieces <- m:
-		l.signal()
+		l.wakeWriter()
 		return nil
 	case <-l.ended:
 		return l.transferError(out)
@@ -163,19 +163,19 @@ func (l *link) handleSnapshotMessage(m *zab.Message, deliver func()) (isSnapshot
 				ErrProtocol, m.Zxid, m.Seq)
 		}
 		deliver()
-		l.startReceiving(m)
+		l.startReceivingSnapshot(m)
 		return true, nil
 	case snapshotChunk, snapshotEnd:
-		l.reportPartialMessage()
+		l.reportBytesArriving()
 		return true, in.addChunk(m)
 	case snapshotAcknowledge:
-		l.reportPartialMessage()
+		l.reportBytesArriving()
 		return true, l.handleSnapshotAck(m)
 	case zab.Ping, zab.Pong:
 		if in != nil && in.ended {
 			// Verifying a large snapshot takes a long time. Report activity in the meantime, so that the transfer is
 			// not given up.
-			l.reportPartialMessage()
+			l.reportBytesArriving()
 		}
 		return false, nil
 	}
@@ -185,7 +185,7 @@ func (l *link) handleSnapshotMessage(m *zab.Message, deliver func()) (isSnapshot
 	return false, err
 }
 
-func (l *link) startReceiving(m *zab.Message) {
+func (l *link) startReceivingSnapshot(m *zab.Message) {
 	in := &incomingSnapshot{zxid: m.Zxid, size: int64(m.Seq), pieces: make(chan *zab.Message, snapshotChunksBuffered)}
 	if m.Kind == snapshotResume {
 		in.resumeOffset, in.off = l.resumeOffset, l.resumeOffset
@@ -225,7 +225,7 @@ func (in *incomingSnapshot) addChunk(m *zab.Message) error {
 
 // receiveSnapshot writes a snapshot to the handler's sink.
 func (l *link) receiveSnapshot(in *incomingSnapshot) error {
-	progress, err := l.t.partials.open(l, in)
+	progress, err := l.t.partials.resumeOrBegin(l, in)
 	if err != nil {
 		return fmt.Errorf("peer: snapshot %v: %w", in.zxid, err)
 	}
@@ -235,7 +235,7 @@ func (l *link) receiveSnapshot(in *incomingSnapshot) error {
 		select {
 		case m = <-in.pieces:
 		case <-l.ended:
-			l.t.partials.keep(progress, l.why)
+			l.t.partials.keepOrAbort(progress, l.why)
 			return l.why
 		}
 		if m.Kind == snapshotEnd {
@@ -267,7 +267,7 @@ func (l *link) sendSnapshotAck(written int64, finished bool) {
 	}
 	l.ack = &zab.Message{Kind: snapshotAcknowledge, Seq: uint64(written), Vote: finished}
 	l.mu.Unlock()
-	l.signal()
+	l.wakeWriter()
 }
 
 func (l *link) handleSnapshotAck(m *zab.Message) error {

@@ -360,17 +360,17 @@ func TestMostCommonAddressLosesConnection(t *testing.T) {
 	h := handshakes{}
 	from := func(host string) *silentConn { return &silentConn{from: host + ":5"} }
 	other := from("10.0.0.2")
-	h.begin(from("10.0.0.3"))
-	h.begin(other)
+	h.addEvictingIfFull(from("10.0.0.3"))
+	h.addEvictingIfFull(other)
 	silentConns := make([]*silentConn, 2*handshakesMax)
 	for i := range silentConns {
 		silentConns[i] = from("10.0.0.1")
-		h.begin(silentConns[i])
+		h.addEvictingIfFull(silentConns[i])
 	}
 	if other.closed || !silentConns[0].closed || silentConns[len(silentConns)-1].closed || len(h.open) != handshakesMax {
 		t.Errorf("closed: the other server's %v, the first silent one %v, the last one %v; %d are open", other.closed, silentConns[0].closed, silentConns[len(silentConns)-1].closed, len(h.open))
 	}
-	if h.end(other); len(h.open) != handshakesMax-1 {
+	if h.remove(other); len(h.open) != handshakesMax-1 {
 		t.Errorf("%d are open after one has ended", len(h.open))
 	}
 }
@@ -431,11 +431,11 @@ func TestElectionReconnectsAfterRestart(t *testing.T) {
 // TestElectionQueueDropsHeartbeatsFirst: when the queue is full, the other messages are kept.
 func TestElectionQueueDropsHeartbeatsFirst(t *testing.T) {
 	s := newElectionSender(&Transport{ctx: context.Background()}, addressing.Contact{ID: 2})
-	s.push(&election.Message{Kind: election.Election, Round: 1})
+	s.enqueueDroppingOldest(&election.Message{Kind: election.Election, Round: 1})
 	for i := range electionQueueMax + 10 {
-		s.push(&election.Message{Kind: election.Heartbeat, Round: uint64(i)})
+		s.enqueueDroppingOldest(&election.Message{Kind: election.Heartbeat, Round: uint64(i)})
 	}
-	got := s.take(nil)
+	got := s.takeQueued(nil)
 	if len(got) != electionQueueMax || got[0].Kind != election.Election || got[1].Round != 11 || s.t.Counters.ElectionDropped.Load() != 11 {
 		t.Errorf("got %d messages, first %v, second of round %d, %d dropped", len(got), got[0].Kind, got[1].Round, s.t.Counters.ElectionDropped.Load())
 	}

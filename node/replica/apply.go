@@ -34,7 +34,7 @@ func (b *backlog) drop(n int) {
 	}
 }
 
-func (r *Replica) reportBacklog() { r.core.SetBacklog(r.state.Zxid, r.backlog.bytes) }
+func (r *Replica) updateCoreBacklog() { r.core.SetBacklog(r.state.Zxid, r.backlog.bytes) }
 
 // applyCostMax limits the work of one Apply to about 5 ms, because the server must handle the clock and
 // messages in between.
@@ -57,20 +57,20 @@ func (r *Replica) Apply(sink Sink) (more bool) {
 		}
 	}
 	r.backlog.drop(done)
-	r.reportBacklog()
+	r.updateCoreBacklog()
 	r.startExpiryIfReady()
 	return len(r.backlog.records) > 0
 }
 
 // applyRecord applies one record, tells the sink about the result, and returns the cost of both.
 func (r *Replica) applyRecord(rec *record.Record, sink Sink) (cost int) {
-	txn, result := r.state.applyInPlace(rec, sink)
+	txn, result := r.state.applyAndExportChanges(rec, sink)
 	if txn == nil {
 		return 1
 	}
 	// Reply first, because the end of the session may close the client's connection.
 	if txn.Origin == r.opt.Zab.Self {
-		r.noteApplied(txn)
+		r.removeAppliedFromOutbox(txn)
 		sink.Reply(txn.Request, rec.Zxid, txn, result)
 	}
 	r.updateSessions(txn, result, sink)

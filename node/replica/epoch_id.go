@@ -8,13 +8,13 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab"
 )
 
-// proposeEpochID proposes a random id for this leader's epoch, unless it has done so. It is called
+// ensureEpochIDProposed proposes a random id for this leader's epoch, unless it has done so. It is called
 // before each transaction, so an epoch without transactions gets no id. It returns false if the
 // transaction must wait.
 //
 // The id travels in a multi without an origin, which a full tree and a copy of another cluster accept
 // too (design note "Each epoch has a random id").
-func (r *Replica) proposeEpochID() (done bool) {
+func (r *Replica) ensureEpochIDProposed() (done bool) {
 	epoch := r.core.Last().Epoch()
 	if r.order.identified.Epoch() == epoch {
 		return true
@@ -25,7 +25,7 @@ func (r *Replica) proposeEpochID() (done bool) {
 		return false
 	}
 	id := lineage.ID(max(r.opt.Random.Uint64(), 1))
-	r.stampAndPropose(superUserTxn(tree.OpMulti, lineage.EpochIDMulti(r.state.Tree, epoch, id)))
+	r.stampAndPropose(superUserTxn(tree.OpMulti, lineage.EncodeAddEpochIDMulti(r.state.Tree, epoch, id)))
 	r.order.identified = r.core.Last()
 	return r.core.CanPropose()
 }
@@ -36,10 +36,10 @@ func (s *State) History() lineage.History {
 	if cfg, err := zab.DecodeConfiguration(s.Config); err == nil {
 		cluster = lineage.Cluster(binary.BigEndian.Uint32(cfg.Cluster[:]))
 	}
-	return lineage.Read(s.Tree).LogHistory(cluster, s.Spans)
+	return lineage.ReadEpochList(s.Tree).LogHistory(cluster, s.Spans)
 }
 
 // TreeHistory returns the history of this state's znodes; see lineage.EpochList.TreeHistory.
 func (s *State) TreeHistory() lineage.History {
-	return lineage.Read(s.Tree).TreeHistory(s.History())
+	return lineage.ReadEpochList(s.Tree).TreeHistory(s.History())
 }

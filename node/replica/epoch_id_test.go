@@ -12,7 +12,7 @@ import (
 
 func TestEpochWithoutTransactionsGetsNoID(t *testing.T) {
 	leader := newLoneLeader(t, zab.DefaultCounterLimit)
-	require.Empty(t, lineage.Read(leader.State().Tree).IDs)
+	require.Empty(t, lineage.ReadEpochList(leader.State().Tree).IDs)
 	require.Zero(t, leader.Core().Last().Counter())
 }
 

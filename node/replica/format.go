@@ -24,10 +24,10 @@ func requestsFormatUpgrade(reconfig *tree.Transaction) bool {
 // the client's session exists, because a follower may have applied the session's creation before this leader has.
 func (r *Replica) formatUpgradeTxn(txn *tree.Transaction) []byte {
 	if txn.Settings&tree.SettingOperator == 0 {
-		return refuseReconfig(txn, wire.ErrNoAuth)
+		return encodeRefusedReconfig(txn, wire.ErrNoAuth)
 	}
 	if len(r.FormatUpgradeBlockers()) > 0 {
-		return refuseReconfig(txn, wire.ErrNewConfigNoQuorum)
+		return encodeRefusedReconfig(txn, wire.ErrNewConfigNoQuorum)
 	}
 	txn.Op = tree.OpSetFormat
 	txn.Format3 = true
@@ -57,7 +57,7 @@ func (r *Replica) FormatUpgradeBlockers() (obstacles []string) {
 			obstacles = append(obstacles, fmt.Sprintf("server %d runs an earlier version", f.Server))
 		}
 	}
-	for _, id := range r.servers() {
+	for _, id := range r.memberAndGuestIDs() {
 		if !connected[id] {
 			obstacles = append(obstacles, fmt.Sprintf("server %d is not connected to the leader", id))
 		}
@@ -65,8 +65,8 @@ func (r *Replica) FormatUpgradeBlockers() (obstacles []string) {
 	return obstacles
 }
 
-// mayServe implements zab.Options.MayServe: once format 3 is on, a follower may serve only if it can read that format.
+// followerFormatSuffices implements zab.Options.MayServe: once format 3 is on, a follower may serve only if it can read that format.
 // Another follower might skip a record of that format. Its tree would then be wrong, so its clients and backups must not see it.
-func (r *Replica) mayServe(format uint8) bool {
+func (r *Replica) followerFormatSuffices(format uint8) bool {
 	return format >= formats.Newest || !r.state.Tree.Format3()
 }

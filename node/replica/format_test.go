@@ -24,7 +24,7 @@ func TestLeaderChecksTheSwitch(t *testing.T) {
 	cluster := newThreeReplicas(t)
 	leader := cluster.replicas[cluster.server(zab.Leading)]
 	proposed := func(settings tree.Settings) tree.Op {
-		return tree.TransactionOp(leader.reconfigure(formatRequest(settings)))
+		return tree.TransactionOp(leader.handleReconfigRequest(formatRequest(settings)))
 	}
 	require.Equal(t, tree.OpSetFormat, proposed(tree.SettingOperator))
 	require.Equal(t, tree.OpReconfig, proposed(0))

@@ -20,7 +20,7 @@ func TestServerWithFullDiskRefusesLeadership(t *testing.T) {
 			r.Election().Step(&election.Message{Kind: election.Heartbeat, From: id, Eligible: hasSpace, Heard: []zxid.ServerID{1}})
 		}
 		r.SetHasFreeSpace(false)
-		if r.followSuccessor(1); (r.Core().Role() == zab.Leading) == hasSpace {
+		if r.followOrBecomeSuccessor(1); (r.Core().Role() == zab.Leading) == hasSpace {
 			t.Errorf("others have space: %v; role %d", hasSpace, r.Core().Role())
 		}
 	}

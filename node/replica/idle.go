@@ -19,7 +19,7 @@ func (r *Replica) NextDeadline() clock.Millis {
 	if r.expiry == nil {
 		return until
 	}
-	if !r.expiry.scanned || r.reaper.working() {
+	if !r.expiry.scanned || r.reaper.inProgress() {
 		return r.now
 	}
 	if len(r.expiry.buckets) > 0 {

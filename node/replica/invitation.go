@@ -55,9 +55,9 @@ func (t Token) sign(challenge []byte) []byte {
 // being a member) may be absent before it loses its permission. That gives its machine time to restart.
 const guestMissedScansMax = 5
 
-// expiredGuestPaths counts one more missed scan for each absent guest. It returns the znodes that hold the permissions of
+// ageAbsentGuests counts one more missed scan for each absent guest. It returns the znodes that hold the permissions of
 // the guests that have reached guestMissedScansMax.
-func (r *Replica) expiredGuestPaths() (paths []string) {
+func (r *Replica) ageAbsentGuests() (paths []string) {
 	missed := make(map[string]int)
 	for path, data := range r.state.Tree.WithPrefix(roster.GuestPrefix) {
 		if slices.Contains(r.guests, roster.ParseGuestID(data)) {
@@ -78,7 +78,7 @@ func (r *Replica) expiredGuestPaths() (paths []string) {
 func (r *Replica) deleteGuestPermissionsOfMembers() {
 	for path, data := range r.state.Tree.WithPrefix(roster.GuestPrefix) {
 		if r.core.Configuration().Member(roster.ParseGuestID(data)) != nil {
-			r.propose(reapTransaction(path))
+			r.proposeOrQueue(reapTransaction(path))
 		}
 	}
 }

@@ -42,7 +42,7 @@ func TestTokenAdmitsOneServer(t *testing.T) {
 	first, second := zab.Incarnation{1}, zab.Incarnation{2}
 	wantPermission := func(inc zab.Incarnation, proof []byte, wallMs int64, want roster.Permission) {
 		t.Helper()
-		if got := roster.PermissionOf(s.Tree, inc, proof, wallMs); got != want {
+		if got := roster.JoinPermissionOf(s.Tree, inc, proof, wallMs); got != want {
 			t.Errorf("permission %d, want %d", got, want)
 		}
 	}
@@ -81,15 +81,15 @@ func TestEphemeralInvitationLastsForItsSession(t *testing.T) {
 		t.Fatal(code)
 	}
 	for range 2 { // it may connect again
-		if got := roster.PermissionOf(s.Tree, inc, token.Proof(inc), 1<<40); got != roster.LetIn {
+		if got := roster.JoinPermissionOf(s.Tree, inc, token.Proof(inc), 1<<40); got != roster.LetIn {
 			t.Errorf("permission %d, want %d", got, roster.LetIn)
 		}
 	}
-	if got := roster.PermissionOf(s.Tree, inc, Token{2}.Proof(inc), 1000); got != roster.Uninvited {
+	if got := roster.JoinPermissionOf(s.Tree, inc, Token{2}.Proof(inc), 1000); got != roster.Uninvited {
 		t.Errorf("with another token: permission %d", got)
 	}
 	s.apply(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Session: session}), 2000)
-	if got := roster.PermissionOf(s.Tree, inc, token.Proof(inc), 2000); got != roster.Uninvited {
+	if got := roster.JoinPermissionOf(s.Tree, inc, token.Proof(inc), 2000); got != roster.Uninvited {
 		t.Errorf("after the session: permission %d", got)
 	}
 }
@@ -113,15 +113,15 @@ func TestGuestsThatLeftLoseTheirPermission(t *testing.T) {
 	}
 	scans(guestMissedScansMax - 1)
 	for _, inc := range []zab.Incarnation{connected, departed} {
-		if got := roster.PermissionOf(leader.State().Tree, inc, nil, 0); got != roster.LetIn {
+		if got := roster.JoinPermissionOf(leader.State().Tree, inc, nil, 0); got != roster.LetIn {
 			t.Errorf("after a short absence: permission %d", got)
 		}
 	}
 	scans(2)
-	if got := roster.PermissionOf(leader.State().Tree, departed, nil, 0); got != roster.Uninvited {
+	if got := roster.JoinPermissionOf(leader.State().Tree, departed, nil, 0); got != roster.Uninvited {
 		t.Errorf("a guest that has left: permission %d", got)
 	}
-	if got := roster.PermissionOf(leader.State().Tree, connected, nil, 0); got != roster.LetIn {
+	if got := roster.JoinPermissionOf(leader.State().Tree, connected, nil, 0); got != roster.LetIn {
 		t.Errorf("a guest that is connected: permission %d", got)
 	}
 }

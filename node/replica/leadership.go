@@ -24,7 +24,7 @@ func (r *Replica) CallElection() bool {
 	case zab.Looking:
 		r.election.CallElection()
 	case zab.Leading:
-		r.beginElectionCall()
+		r.scheduleStepDownForElection()
 	case zab.Following:
 		if !r.core.Linked() {
 			return false
@@ -45,7 +45,7 @@ type electionCall struct {
 // electionCallWaitMax is how long a called election waits for a slow disk. The leader serves its clients in that time.
 const electionCallWaitMax clock.Millis = 500
 
-func (r *Replica) beginElectionCall() {
+func (r *Replica) scheduleStepDownForElection() {
 	if r.electionCall.deadline == 0 {
 		r.electionCall = electionCall{last: r.core.Last(), deadline: r.now + electionCallWaitMax}
 	}
@@ -59,13 +59,13 @@ func (r *Replica) maybeStepDownForElection() {
 	if call.deadline == 0 {
 		return
 	}
-	if r.now >= call.deadline || r.allVotersHave(call.last) {
+	if r.now >= call.deadline || r.isDurableOnSyncedVoters(call.last) {
 		r.core.Leave(electionReason)
 	}
 }
 
-// allVotersHave reports whether a record is on the disks of this leader, and of all voters that keep up with it.
-func (r *Replica) allVotersHave(z zxid.Zxid) bool {
+// isDurableOnSyncedVoters reports whether a record is on the disks of this leader, and of all voters that keep up with it.
+func (r *Replica) isDurableOnSyncedVoters(z zxid.Zxid) bool {
 	for _, f := range r.core.Followers() {
 		if f.Voter && f.UpToDate && f.Matched < z {
 			return false
@@ -84,9 +84,9 @@ func (r *Replica) TransferLeadership(to zxid.ServerID) bool {
 	return r.core.HandOver(to, transferReason)
 }
 
-// followSuccessor acts on a leadership transfer: without an election, this server follows the successor that the leader has
+// followOrBecomeSuccessor acts on a leadership transfer: without an election, this server follows the successor that the leader has
 // named, or tries to lead if it is the successor. Zab's discovery phase still decides whether the successor can lead.
-func (r *Replica) followSuccessor(successor zxid.ServerID) {
+func (r *Replica) followOrBecomeSuccessor(successor zxid.ServerID) {
 	r.transferPending = true
 	if successor != r.opt.Zab.Self {
 		r.core.FollowSuccessor(successor)

@@ -49,12 +49,12 @@ func (r *Replica) handleFollowerMessage(m *zab.Message) {
 	switch m.Kind {
 	case TransactionRequest:
 		tree.EachFramed(m.Payload, func(txn []byte) {
-			r.propose(r.refuseStaleAttach(txn, zxid.Zxid(m.Seq)))
+			r.proposeOrQueue(r.refuseIfStaleAttach(txn, zxid.Zxid(m.Seq)))
 		})
 	case SessionTouch:
 		r.touchEncodedSessions(m.Payload)
 	case ElectionCall:
-		r.beginElectionCall()
+		r.scheduleStepDownForElection()
 	case HandOverCall:
 		if m.Seq <= math.MaxUint32 {
 			r.core.HandOver(zxid.ServerID(m.Seq), transferReason)
@@ -66,7 +66,7 @@ func (r *Replica) handleFollowerMessage(m *zab.Message) {
 // Submit orders a transaction or forwards it to the leader. It may be lost with the leader, or with the link to it.
 func (r *Replica) Submit(txn []byte) {
 	if r.core.Role() == zab.Leading {
-		r.propose(txn)
+		r.proposeOrQueue(txn)
 		return
 	}
 	// Send the waiting transactions first if this one is long, or would make their message too large. A long

@@ -49,6 +49,6 @@ func (r *Replica) rollBackInterruptedMigration() {
 	}
 	r.takeback.since = r.now
 	for _, step := range steps {
-		r.propose(superUserTxn(tree.OpMirror, step))
+		r.proposeOrQueue(superUserTxn(tree.OpMirror, step))
 	}
 }

@@ -19,7 +19,7 @@ type proposalQueue struct {
 	taken            int64     // how many bytes have left that queue
 	newest           zxid.Zxid // the last record of the newest batch
 	inFlight         zxid.Zxid // the same zxid while transactions must wait for that batch; otherwise 0
-	identified       zxid.Zxid // the record with the id of the latest epoch that has one; see proposeEpochID
+	identified       zxid.Zxid // the record with the id of the latest epoch that has one; see ensureEpochIDProposed
 	screening        pendingGrowth
 	newestAtLastTick zxid.Zxid // the last record of the newest batch, as of the last tick
 	followersAreFar  bool      // a batch has been in flight for a whole tick without being committed
@@ -58,19 +58,19 @@ func (o *proposalQueue) mayPropose(c *zab.Core) bool {
 	return c.Last()-max(c.Committed(), o.identified) <= unbatchedInFlight || len(o.waiting) >= waitingBytesMax
 }
 
-// propose orders a transaction now or later. If the server can no longer order it, the transaction is dropped,
+// proposeOrQueue orders a transaction now or later. If the server can no longer order it, the transaction is dropped,
 // and the server that sent it notices the loss of its leader (see outbox).
-func (r *Replica) propose(txn []byte) {
+func (r *Replica) proposeOrQueue(txn []byte) {
 	if len(txn) > record.BodyMax {
 		txn = tree.Refuse(txn, tree.RefusedTooLong)
 	}
 	if len(txn) < tree.TransactionBytesMin {
 		return
 	}
-	r.trackSessionAttach(txn)
+	r.holdExpiryDuringAttach(txn)
 	order := &r.order
 	if len(order.waiting) == 0 && order.mayPropose(r.core) {
-		done := r.proposeNow(txn)
+		done := r.tryPropose(txn)
 		if done {
 			return
 		}
@@ -88,21 +88,21 @@ func superUserTxn(op tree.Op, body []byte) []byte {
 	return tree.AppendTransaction(nil, &tree.Transaction{Op: op, Identities: super, Body: body})
 }
 
-// proposeNow proposes a transaction, or returns false if it must wait.
-func (r *Replica) proposeNow(txn []byte) (done bool) {
-	if !r.proposeEpochID() {
+// tryPropose proposes a transaction, or returns false if it must wait.
+func (r *Replica) tryPropose(txn []byte) (done bool) {
+	if !r.ensureEpochIDProposed() {
 		return false
 	}
 	if tree.TransactionOp(txn) == tree.OpReconfig {
 		if r.reconfigMustWaitForApply(txn) {
 			return false
 		}
-		txn = r.reconfigure(txn)
+		txn = r.handleReconfigRequest(txn)
 		if txn == nil || !r.core.CanPropose() {
 			return true
 		}
 	}
-	txn, wait := r.checkBeforePropose(txn)
+	txn, wait := r.screenTransaction(txn)
 	if !wait {
 		r.stampAndPropose(txn)
 	}
@@ -129,7 +129,7 @@ func (r *Replica) proposeWaiting() {
 	// Check CanPropose for each transaction, because the epoch's counter may run out on the way.
 	for len(rest) > 0 && r.core.CanPropose() && !r.core.Congested() {
 		txn, later, _ := tree.CutFramed(rest)
-		done := r.proposeNow(txn)
+		done := r.tryPropose(txn)
 		if !done {
 			break
 		}

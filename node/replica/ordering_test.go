@@ -122,7 +122,7 @@ func createTransaction(origin zxid.ServerID, path string) []byte {
 func paths(records []record.Record) string {
 	var list []string
 	for _, r := range records {
-		if r.Kind == record.Transaction && lineage.EpochIDOf(r) == 0 {
+		if r.Kind == record.Transaction && lineage.EpochIDAssignedBy(r) == 0 {
 			list = append(list, pathOf(r.Body()))
 		}
 	}
@@ -272,7 +272,7 @@ func TestTooLongTransactionFails(t *testing.T) {
 		s.failed = nil
 		long := tree.AppendTransaction(nil, &tree.Transaction{Op: op, Origin: 1, Request: 7, Body: make([]byte, record.BodyMax)})
 		forwarded := tree.Frame(tree.Frame(nil, long), []byte("nonsense"))
-		tree.EachFramed(append(forwarded, 1, 2, 3), s.propose)
+		tree.EachFramed(append(forwarded, 1, 2, 3), s.proposeOrQueue)
 		s.ready()
 		s.completeWrites(len(s.disk))
 		if len(s.failed) != 1 || s.failed[0] != 7 {

@@ -19,7 +19,7 @@ type outbox struct {
 	framed []byte
 	head   int
 	sent   int
-	// sentIndex[next:] describes framed[head:sent]. It lets noteApplied find a transaction without reading the
+	// sentIndex[next:] describes framed[head:sent]. It lets removeAppliedFromOutbox find a transaction without reading the
 	// transactions themselves, which have left the CPU caches by then.
 	sentIndex []sentTransaction
 	next      int
@@ -64,14 +64,14 @@ func (r *Replica) SetWaiters(w Waiters) { r.waiters = w }
 // are none.
 func (r *Replica) SubmitWithRetry(framed []byte) {
 	outbox := &r.outbox
-	r.pauseOutbox()
+	r.pauseOutboxIfNotServing()
 	if outbox.paused {
 		outbox.paused = false
 		framed = r.dropAbandonedAttaches(framed)
 	}
 	if outbox.checkArrivals {
 		outbox.checkArrivals = false
-		framed = r.dropUnawaited(framed)
+		framed = r.dropTxnsWithoutWaitingClient(framed)
 	}
 	outbox.add(framed)
 	if !outbox.interrupted {
@@ -107,8 +107,8 @@ func (r *Replica) sendUnsent() {
 	outbox.sent = len(outbox.framed)
 }
 
-// dropUnawaited removes in place the transactions that no client awaits.
-func (r *Replica) dropUnawaited(framed []byte) []byte {
+// dropTxnsWithoutWaitingClient removes in place the transactions that no client awaits.
+func (r *Replica) dropTxnsWithoutWaitingClient(framed []byte) []byte {
 	kept := framed[:0]
 	var txn tree.Transaction
 	tree.EachFramed(framed, func(encoded []byte) {
@@ -136,8 +136,8 @@ func (r *Replica) dropAbandonedAttaches(framed []byte) []byte {
 	return kept
 }
 
-// pauseOutbox stops sending while this server does not serve. A barrier that is under way may be lost.
-func (r *Replica) pauseOutbox() {
+// pauseOutboxIfNotServing stops sending while this server does not serve. A barrier that is under way may be lost.
+func (r *Replica) pauseOutboxIfNotServing() {
 	if !r.core.Serving() {
 		r.outbox.interrupted = true
 		r.outbox.barrier = 0
@@ -152,7 +152,7 @@ func (r *Replica) resumeOutbox() {
 	}
 	switch {
 	case outbox.head == outbox.sent:
-		awaited := r.dropUnawaited(outbox.framed[outbox.sent:])
+		awaited := r.dropTxnsWithoutWaitingClient(outbox.framed[outbox.sent:])
 		outbox.framed = outbox.framed[:outbox.sent+len(awaited)]
 		outbox.interrupted = false
 		outbox.barrier = 0
@@ -167,12 +167,12 @@ func (r *Replica) resumeOutbox() {
 	}
 }
 
-// noteApplied notes that a transaction of this server was applied.
-func (r *Replica) noteApplied(txn *tree.Transaction) {
+// removeAppliedFromOutbox notes that a transaction of this server was applied.
+func (r *Replica) removeAppliedFromOutbox(txn *tree.Transaction) {
 	outbox := &r.outbox
 	if txn.IsBarrier() {
 		if txn.Request == outbox.barrier {
-			r.onBarrierApplied()
+			r.markSentTransactionsLost()
 		}
 		return
 	}
@@ -206,9 +206,9 @@ func (o *outbox) reset() {
 	}
 }
 
-// onBarrierApplied handles the transactions that were sent, but not applied before the barrier. The barrier proves that
+// markSentTransactionsLost handles the transactions that were sent, but not applied before the barrier. The barrier proves that
 // they are lost, so they count as never sent.
-func (r *Replica) onBarrierApplied() {
+func (r *Replica) markSentTransactionsLost() {
 	outbox := &r.outbox
 	outbox.sent = outbox.head
 	outbox.sentIndex = outbox.sentIndex[:0]

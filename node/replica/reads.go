@@ -14,9 +14,9 @@ func (r *Replica) ReadIndex(round uint64) {
 	r.core.ReadIndex(round)
 }
 
-// noteReadIndex stores the leader's reply to a round of reads. It accepts only rounds that this server has asked for, and
+// storeReadIndexGrant stores the leader's reply to a round of reads. It accepts only rounds that this server has asked for, and
 // each only once, so that a faulty leader cannot fill this server's memory.
-func (r *Replica) noteReadIndex(g zab.Grant) {
+func (r *Replica) storeReadIndexGrant(g zab.Grant) {
 	if g.Round > r.lastReadRound {
 		return
 	}
@@ -27,8 +27,8 @@ func (r *Replica) noteReadIndex(g zab.Grant) {
 	r.out.Confirmed = g.Round
 }
 
-// appliedReadRound returns the newest round for which this server has applied enough records, or 0.
-func (r *Replica) appliedReadRound() (round uint64) {
+// takeAppliedReadRound returns the newest round for which this server has applied enough records, or 0.
+func (r *Replica) takeAppliedReadRound() (round uint64) {
 	n := 0
 	for n < len(r.grants) && r.grants[n].Zxid <= r.state.Zxid {
 		round = r.grants[n].Round

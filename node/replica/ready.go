@@ -14,11 +14,11 @@ func (r *Replica) Ready() Ready {
 	r.forwardToLeader()
 	r.proposeWaiting()
 	r.exchangeWithElection()
-	r.pauseOutbox()
+	r.pauseOutboxIfNotServing()
 	r.endBatch()
 	out := r.out
 	r.out = Ready{}
-	out.ReadIndex = r.appliedReadRound()
+	out.ReadIndex = r.takeAppliedReadRound()
 	out.Apply = len(r.backlog.records) > 0
 	return out
 }
@@ -33,7 +33,7 @@ func (r *Replica) exchangeWithElection() {
 		r.election.SetLocal(r.local)
 
 		fromElection := r.election.Ready()
-		extend(&r.out.Election, fromElection.Send)
+		appendIfAny(&r.out.Election, fromElection.Send)
 		switch {
 		case fromElection.Suggestion != nil:
 			r.applyElectionResult(fromElection.Suggestion)
@@ -61,26 +61,26 @@ func (r *Replica) applyElectionResult(s *election.Suggestion) {
 // mergeReady adds the broadcast's outputs to the replica's.
 func (r *Replica) mergeReady(fromBroadcast *zab.Ready) {
 	out := &r.out.Ready
-	extend(&out.Persist, fromBroadcast.Persist)
-	extend(&out.Send, fromBroadcast.Send)
-	extend(&out.Close, fromBroadcast.Close)
-	extend(&out.ReadLog, fromBroadcast.ReadLog)
-	extend(&out.SendSnapshot, fromBroadcast.SendSnapshot)
-	extend(&out.Events, fromBroadcast.Events)
+	appendIfAny(&out.Persist, fromBroadcast.Persist)
+	appendIfAny(&out.Send, fromBroadcast.Send)
+	appendIfAny(&out.Close, fromBroadcast.Close)
+	appendIfAny(&out.ReadLog, fromBroadcast.ReadLog)
+	appendIfAny(&out.SendSnapshot, fromBroadcast.SendSnapshot)
+	appendIfAny(&out.Events, fromBroadcast.Events)
 	if fromBroadcast.Dial != 0 {
 		out.Dial = fromBroadcast.Dial
 	}
 	if len(fromBroadcast.Deliver) > 0 {
 		r.backlog.add(fromBroadcast.Deliver)
-		r.reportBacklog()
+		r.updateCoreBacklog()
 	}
 	for _, g := range fromBroadcast.Grants {
-		r.noteReadIndex(g)
+		r.storeReadIndexGrant(g)
 	}
 }
 
-// extend appends to a list. Most outputs of a step are empty, and append would still call the runtime to copy them.
-func extend[T any](list *[]T, more []T) {
+// appendIfAny appends to a list. Most outputs of a step are empty, and append would still call the runtime to copy them.
+func appendIfAny[T any](list *[]T, more []T) {
 	if len(more) > 0 {
 		*list = append(*list, more...)
 	}
@@ -115,7 +115,7 @@ func (r *Replica) handleEvents(events []zab.Event) {
 		case zab.LeadershipOffered:
 			r.election.LeaderLeft(e.Epoch)
 			r.noteLeadershipOffered(e.Server)
-			r.followSuccessor(e.Server)
+			r.followOrBecomeSuccessor(e.Server)
 		case zab.ServingStarted:
 			if e.Server != 0 {
 				r.election.Followed(e.Server)
@@ -138,7 +138,7 @@ func (r *Replica) updateElectionState() {
 	if r.serversChanged {
 		r.serversChanged = false
 		local.Electorates = r.core.Electorates()
-		local.Peers = r.peers()
+		local.Peers = r.heartbeatRecipients()
 		r.prunePreferredLeaders()
 	}
 }
@@ -165,9 +165,9 @@ func (r *Replica) SetGuests(guests []zxid.ServerID) {
 	r.serversChanged = true
 }
 
-// peers returns the servers that get this one's heartbeats: guests and the members of every configuration in
+// heartbeatRecipients returns the servers that get this one's heartbeats: guests and the members of every configuration in
 // force, or those of the node table if there is no configuration yet.
-func (r *Replica) peers() []zxid.ServerID {
+func (r *Replica) heartbeatRecipients() []zxid.ServerID {
 	ids := slices.Clone(r.guests)
 	inForce := r.core.InForce()
 	if len(inForce) == 0 {

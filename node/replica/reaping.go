@@ -35,8 +35,8 @@ type reaper struct {
 	membersChanged bool
 }
 
-// working reports whether a scan or its removals are in progress.
-func (s *reaper) working() bool { return s.scan.Running() || len(s.idle) > 0 }
+// inProgress reports whether a scan or its removals are in progress.
+func (s *reaper) inProgress() bool { return s.scan.Running() || len(s.idle) > 0 }
 
 // reapPace spaces the removals after a scan.
 type reapPace struct {
@@ -83,7 +83,7 @@ func (r *Replica) reapStep() (more bool) {
 	switch isOverdue := r.now > reaper.nextScan; {
 	case isOverdue && len(reaper.idle) > 0:
 		reaper.late = true
-	case !isOverdue && !reaper.working():
+	case !isOverdue && !reaper.inProgress():
 		reaper.late = false
 	}
 	// The queue has the removals of only one step, which bounds its memory, and the wait of the clients' writes behind them.
@@ -93,7 +93,7 @@ func (r *Replica) reapStep() (more bool) {
 		return false
 	}
 	for len(reaper.idle) > 0 && reaper.pace.due(r.now, r.opt.Reaping.PerMinute) && r.core.CanPropose() {
-		r.propose(reapTransaction(reaper.idle[0]))
+		r.proposeOrQueue(reapTransaction(reaper.idle[0]))
 		reaper.idle = reaper.idle[1:]
 		reaper.pace.done++
 		reaper.queuedUpTo = r.order.taken + int64(len(r.order.waiting))
@@ -120,7 +120,7 @@ func (r *Replica) scanForExpiredZnodes() {
 	reaper.idle = reaper.scan.Step(r.state.Tree, r.wallMs, options.NeverUsedMs)
 	if begins {
 		reaper.nextScan = r.now + options.Interval
-		reaper.idle = append(reaper.idle, r.expiredGuestPaths()...)
+		reaper.idle = append(reaper.idle, r.ageAbsentGuests()...)
 	}
 }
 

@@ -26,10 +26,10 @@ type Reconfig struct {
 	VotersMin int
 }
 
-// reconfigure executes a client's reconfig, and returns what the caller must still propose. For a refused reconfig,
+// handleReconfigRequest executes a client's reconfig, and returns what the caller must still propose. For a refused reconfig,
 // that is a transaction that reports the error to the client. For a request to switch the data format, it is the
 // transaction that does so. Otherwise it is nil.
-func (r *Replica) reconfigure(encoded []byte) []byte {
+func (r *Replica) handleReconfigRequest(encoded []byte) []byte {
 	var txn tree.Transaction
 	if tree.DecodeTransaction(encoded, &txn) != nil {
 		return nil
@@ -45,7 +45,7 @@ func (r *Replica) reconfigure(encoded []byte) []byte {
 		txn.Body = tree.PrematureReconfig()
 		return tree.AppendTransaction(nil, &txn)
 	}
-	return refuseReconfig(&txn, code)
+	return encodeRefusedReconfig(&txn, code)
 }
 
 // reconfigMustWaitForApply reports whether a reconfig must wait until the leader has applied its log. A follower can apply the start or the
@@ -59,7 +59,7 @@ func (r *Replica) reconfigMustWaitForApply(encoded []byte) bool {
 	return code == wire.ErrSessionExpired || code == wire.ErrSessionMoved
 }
 
-func refuseReconfig(txn *tree.Transaction, code wire.ErrorCode) []byte {
+func encodeRefusedReconfig(txn *tree.Transaction, code wire.ErrorCode) []byte {
 	txn.Body = wire.AppendInt(nil, int32(code))
 	return tree.AppendTransaction(nil, txn)
 }
@@ -149,7 +149,7 @@ func nextMembers(current []zab.Member, req *wire.ReconfigRequest) ([]zab.Member,
 	if complete && len(req.Joining)+len(req.Leaving) > 0 {
 		return nil, false
 	}
-	leaving, ok := parseNumbers(string(req.Leaving))
+	leaving, ok := parseServerIDs(string(req.Leaving))
 	if !ok {
 		return nil, false
 	}
@@ -175,7 +175,7 @@ func nextMembers(current []zab.Member, req *wire.ReconfigRequest) ([]zab.Member,
 	}
 	next := slices.Concat(staying, joining)
 	slices.SortFunc(next, func(a, b zab.Member) int { return cmp.Compare(a.ID, b.ID) })
-	return next, distinctAddresses(staying, joining, complete)
+	return next, joiningAddressesAreUnique(staying, joining, complete)
 }
 
 // keepSecurePort returns the addresses in a member's new line, with the present secure port if that line has none. A
@@ -199,8 +199,8 @@ func memberIn(members []zab.Member, id zxid.ServerID) *zab.Member {
 // membersMax limits the servers that a reconfig may name. A node table cannot have more rows either.
 const membersMax = 1000
 
-// parseNumbers reads a list of server numbers.
-func parseNumbers(text string) (ids []zxid.ServerID, ok bool) {
+// parseServerIDs reads a list of server numbers.
+func parseServerIDs(text string) (ids []zxid.ServerID, ok bool) {
 	numbers := strings.FieldsFunc(text, func(c rune) bool { return c == ',' || c == ' ' })
 	if len(numbers) > membersMax {
 		return nil, false
@@ -238,9 +238,9 @@ func parseMembers(text string) (members []zab.Member, ok bool) {
 	return members, true
 }
 
-// distinctAddresses returns false if a joining server shares an address and port with another one. Like ZooKeeper, it accepts a
+// joiningAddressesAreUnique returns false if a joining server shares an address and port with another one. Like ZooKeeper, it accepts a
 // shared address for clients in a complete list.
-func distinctAddresses(present, joining []zab.Member, complete bool) bool {
+func joiningAddressesAreUnique(present, joining []zab.Member, complete bool) bool {
 	used := map[string]bool{}
 	for i, m := range slices.Concat(present, joining) {
 		s, hasAddresses := addressing.ParseMember(&m)

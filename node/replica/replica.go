@@ -108,7 +108,7 @@ type Replica struct {
 	electionCall electionCall
 	// diskFull is set while the disk has no space for another segment of the log.
 	diskFull bool
-	// diskLimit is the size at which the disks stop the growth of the tree; 0 for none. See SetDiskLimit.
+	// diskLimit is the size at which the disks stop the growth of the tree; 0 for none. See SetDiskBasedTreeLimit.
 	diskLimit int64
 	// preferred are the servers with a higher priority than this one.
 	preferred map[zxid.ServerID]*preferredLeader
@@ -155,7 +155,7 @@ func New(o Options, rec zab.Recovered, state *State) *Replica {
 		preferred:      make(map[zxid.ServerID]*preferredLeader),
 		outbox:         outbox{interrupted: true},
 	}
-	r.opt.Zab.MayServe = r.mayServe
+	r.opt.Zab.MayServe = r.followerFormatSuffices
 	r.core = zab.New(r.opt.Zab, rec)
 	return r
 }
@@ -197,7 +197,7 @@ func (r *Replica) Tick(now clock.Millis, wallMs int64) {
 		if paused {
 			r.expiry.discountPause(gap)
 		}
-		r.expiry.scan(r.state.Tree)
+		r.expiry.initNextDeadlines(r.state.Tree)
 		r.expireSessions()
 	}
 	r.reapExpiredZnodes()
@@ -231,5 +231,5 @@ func (r *Replica) InstallSnapshot(s *State) {
 	}
 	r.backlog.drop(covered)
 	r.state = s
-	r.reportBacklog()
+	r.updateCoreBacklog()
 }

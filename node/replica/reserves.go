@@ -121,7 +121,7 @@ func (r *Replica) tryOverflowReserve(txn *tree.Transaction, growth tree.Growth, 
 	if growth.Small > 0 {
 		paths := smallZnodePaths(txn, t)
 		for _, path := range paths {
-			reserves.record(ownShare, path, growth.Small/int64(len(paths)))
+			reserves.chargeToShare(ownShare, path, growth.Small/int64(len(paths)))
 		}
 	}
 	return admit
@@ -212,8 +212,8 @@ func (rs *overflowReserve) shareOf(holder shareKey, t *tree.Tree) *sessionShare 
 	return ownShare
 }
 
-// record adds small znodes to a share. A path that is set or created again counts once.
-func (rs *overflowReserve) record(ownShare *sessionShare, path string, bytes int64) {
+// chargeToShare adds small znodes to a share. A path that is set or created again counts once.
+func (rs *overflowReserve) chargeToShare(ownShare *sessionShare, path string, bytes int64) {
 	before, known := ownShare.small[path]
 	if !known {
 		rs.recordsBytes += recordBytes + int64(len(path))

@@ -187,14 +187,14 @@ func TestAFullTreeAdmitsMultisThatDoNotEnlargeIt(t *testing.T) {
 func newLeaderWithFullDisks(t *testing.T) *screeningLeader {
 	s := newLeaderWithFullTree(t)
 	s.opt.TreeBytesMax = 100 * fullLimit
-	s.SetDiskLimit(fullLimit)
+	s.SetDiskBasedTreeLimit(fullLimit)
 	return s
 }
 
 func TestLocksKeepTheirReserveWhenTheDisksLimitFalls(t *testing.T) {
 	for percent := int64(100); percent > 0; percent -= 3 {
 		leader := newLeaderWithFullDisks(t)
-		leader.SetDiskLimit(fullLimit * percent / 100)
+		leader.SetDiskBasedTreeLimit(fullLimit * percent / 100)
 		for i := range 40 {
 			leader.newSession()
 			leader.lock(t, fmt.Sprint("/lock-", i, "-at-", percent))
@@ -202,27 +202,27 @@ func TestLocksKeepTheirReserveWhenTheDisksLimitFalls(t *testing.T) {
 			leader.create("/value", 100, 0)
 			leader.send(tree.OpSetData, setDataBody("/0", 10_000, -1))
 			leader.expect(t, "a registration, growth, and an overwrite", "ok", "full", fmt.Sprint("ok ", i+1))
-			leader.SetDiskLimit(fullLimit * percent / 100)
+			leader.SetDiskBasedTreeLimit(fullLimit * percent / 100)
 		}
 	}
 }
 
 func TestAFallenLimitFollowsTheTreeDown(t *testing.T) {
 	leader := newLeaderWithFullDisks(t)
-	leader.SetDiskLimit(fullLimit / 2)
+	leader.SetDiskBasedTreeLimit(fullLimit / 2)
 	leader.multi(deleteStep("/0"), deleteStep("/1"))
 	leader.finish()
-	leader.SetDiskLimit(fullLimit / 2)
+	leader.SetDiskBasedTreeLimit(fullLimit / 2)
 	leader.create("/value", 100, 0)
 	leader.expect(t, "growth above the limit", "full")
-	leader.SetDiskLimit(0)
+	leader.SetDiskBasedTreeLimit(0)
 	leader.create("/value", 100, 0)
 	leader.expect(t, "growth without a limit", "ok")
 }
 
 func TestTheReservesRiseWithTheDisksLimit(t *testing.T) {
 	leader := newLeaderWithFullDisks(t)
-	leader.SetDiskLimit(fullLimit * 112 / 100)
+	leader.SetDiskBasedTreeLimit(fullLimit * 112 / 100)
 	count, _ := leader.repeat(func(int) { leader.create("/more", 1000, wire.FlagPersistentSequential) })
 	if count < 100 {
 		t.Errorf("only %d znodes fit below the higher limit", count)
@@ -235,7 +235,7 @@ func TestAWaveringLimitGivesALeakNoMoreSpace(t *testing.T) {
 	leader := newLeaderWithFullDisks(t)
 	for i := range 30 {
 		leader.newSession()
-		leader.SetDiskLimit(fullLimit + int64(i%2*i))
+		leader.SetDiskBasedTreeLimit(fullLimit + int64(i%2*i))
 		leader.repeat(func(n int) { leader.create(fmt.Sprint("/small-", i, "-", n), 60, 0) })
 	}
 	if bytes := leader.state.Tree.Bytes(); bytes > fullLimit+fullLimit/15 {

@@ -41,9 +41,9 @@ func (s *pendingGrowth) dropApplied(applied, last zxid.Zxid) {
 	}
 }
 
-// checkBeforePropose returns what to propose in the place of txn, usually txn itself. If the second result is true, the transaction
+// screenTransaction returns what to propose in the place of txn, usually txn itself. If the second result is true, the transaction
 // and all later ones must wait until more records are applied.
-func (r *Replica) checkBeforePropose(txn []byte) (_ []byte, wait bool) {
+func (r *Replica) screenTransaction(txn []byte) (_ []byte, wait bool) {
 	growthMax := tree.GrowthMax(txn)
 	if growthMax == 0 {
 		return txn, false
@@ -169,11 +169,11 @@ func (r *Replica) avoidVersionWraparound(txn []byte) (_ []byte, wait bool) {
 // TreeBytesMax returns Options.TreeBytesMax.
 func (r *Replica) TreeBytesMax() int64 { return r.opt.TreeBytesMax }
 
-// SetDiskLimit sets the size of the largest tree that the disks can carry; 0 for any. Call it regularly.
+// SetDiskBasedTreeLimit sets the size of the largest tree that the disks can carry; 0 for any. Call it regularly.
 //
 // Unlike the limit of the memory, this one moves. When it falls below the size of the tree, it stops at that size, and then
 // follows the tree as that shrinks. So the reserves for locks, which begin at the limit, stay free.
-func (r *Replica) SetDiskLimit(bytes int64) {
+func (r *Replica) SetDiskBasedTreeLimit(bytes int64) {
 	if bytes == 0 {
 		r.diskLimit = 0
 		return

@@ -5,14 +5,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// refuseStaleAttach returns what to propose in the place of a transaction that a follower has forwarded, usually the transaction
+// refuseIfStaleAttach returns what to propose in the place of a transaction that a follower has forwarded, usually the transaction
 // itself. followerApplied is the last record that the follower had applied by then.
 //
 // An attach is the transaction that moves a session to a new connection. While a slow link delays it, the client may
 // give up and continue its session on another server. So the leader refuses an attach if the follower had not yet
 // applied the session's latest attach (rule no-attach-for-a-client-that-left). The follower asks again if its client is
 // still waiting. If followerApplied is 0, it is unknown, and the leader does not refuse.
-func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) []byte {
+func (r *Replica) refuseIfStaleAttach(encoded []byte, followerApplied zxid.Zxid) []byte {
 	if followerApplied == 0 {
 		return encoded
 	}
@@ -24,9 +24,9 @@ func (r *Replica) refuseStaleAttach(encoded []byte, followerApplied zxid.Zxid) [
 	return tree.Refuse(encoded, tree.RefusedOvertaken)
 }
 
-// trackSessionAttach checks whether a transaction attaches a session. If so, it keeps the session from expiring until that
+// holdExpiryDuringAttach checks whether a transaction attaches a session. If so, it keeps the session from expiring until that
 // transaction is applied, because the client is only waiting for the reply and must not count as silent.
-func (r *Replica) trackSessionAttach(encoded []byte) {
+func (r *Replica) holdExpiryDuringAttach(encoded []byte) {
 	if session, ok := r.sessionAttachedBy(encoded); ok {
 		r.touchSession(session)
 		r.expiry.addPendingAttach(session, 1)

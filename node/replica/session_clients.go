@@ -73,10 +73,10 @@ func (s *State) IdentitiesOf(session uint64) tree.Identities { return s.clients.
 // expiryExamples is how many ephemeral znodes an Expiry names.
 const expiryExamples = 5
 
-// noteExpiry records the end of a session for TakeExpiries, if the session has expired. The leader reports every expiry.
+// queueExpiryReport records the end of a session for TakeExpiries, if the session has expired. The leader reports every expiry.
 // The leader may not know who the client was, because it has restarted or runs an earlier release. In that case the
 // server to which the client was connected reports the expiry too.
-func (r *Replica) noteExpiry(txn *tree.Transaction, res *tree.Result) {
+func (r *Replica) queueExpiryReport(txn *tree.Transaction, res *tree.Result) {
 	if txn.Ending() != tree.Expired {
 		return
 	}

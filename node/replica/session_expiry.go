@@ -110,8 +110,8 @@ func (e *sessionTracker) touch(session uint64, now clock.Millis) bool {
 // scanMax is the number of sessions that a new leader handles in one tick.
 const scanMax = 10_000
 
-// scan sets the deadlines of the next sessions of t, counted from the start of this leader's term.
-func (e *sessionTracker) scan(t *tree.Tree) {
+// initNextDeadlines sets the deadlines of the next sessions of t, counted from the start of this leader's term.
+func (e *sessionTracker) initNextDeadlines(t *tree.Tree) {
 	if e.scanned {
 		return
 	}

@@ -59,7 +59,7 @@ func TestNewLeaderScansSessionsInParts(t *testing.T) {
 		last = x.ID
 	}
 
-	leader.startExpiry() // as if this server had just become leader
+	leader.resetSessionTrackerAndReaper() // as if this server had just become leader
 	began := leader.now
 	leader.TouchSessions([]uint64{last, 12345})
 	if n := len(leader.expiry.sessions); n != 1 {
@@ -166,7 +166,7 @@ func TestCopyLeavesSessionsToTheOriginal(t *testing.T) {
 		t.Fatal("the session was not copied")
 	}
 
-	leader.startExpiry() // as if this server had just become leader
+	leader.resetSessionTrackerAndReaper() // as if this server had just become leader
 	for began := leader.now; leader.now < began+2*timeout; {
 		leader.tick()
 		if len(leader.disk) > 0 {

@@ -62,7 +62,7 @@ func (r *Replica) expireSessions() {
 		}
 		r.expiry.silences[s] = due.silence
 		closing := tree.Transaction{Op: tree.OpCloseSession, Session: s, Identities: r.state.IdentitiesOf(s)}
-		r.propose(tree.AppendTransaction(nil, &closing))
+		r.proposeOrQueue(tree.AppendTransaction(nil, &closing))
 	}
 }
 
@@ -77,18 +77,18 @@ func (r *Replica) startExpiryIfReady() {
 	}
 	if r.expiry != nil {
 		if wasCopy && !r.wasCopy {
-			r.startExpiry()
+			r.resetSessionTrackerAndReaper()
 		}
 		return
 	}
 	if _, epoch := r.core.Leader(); r.state.Zxid.Epoch() == epoch { // the table of sessions is complete
-		r.startExpiry()
+		r.resetSessionTrackerAndReaper()
 	}
 }
 
-// startExpiry restarts the timeout of every session. It runs once the epoch record is applied, when the
+// resetSessionTrackerAndReaper restarts the timeout of every session. It runs once the epoch record is applied, when the
 // session table is complete.
-func (r *Replica) startExpiry() {
+func (r *Replica) resetSessionTrackerAndReaper() {
 	r.expiry = newSessionTracker(r.opt.ExpiryGranule, r.opt.ReportPeriod, r.now)
 	r.reaper = reaper{nextScan: r.now + r.opt.Reaping.Interval} // give clients of the old leader time to reconnect
 }
@@ -111,7 +111,7 @@ func (r *Replica) updateSessions(txn *tree.Transaction, res *tree.Result, sink S
 		}
 		sink.SessionMoved(res.Session.ID, txn.Origin, txn.Request)
 	case tree.OpCloseSession:
-		r.noteExpiry(txn, res)
+		r.queueExpiryReport(txn, res)
 		if r.expiry != nil {
 			r.expiry.remove(res.Session.ID)
 		}

@@ -49,7 +49,7 @@ func NewState() *State { return &State{Tree: tree.New()} }
 // Apply applies one committed record. It returns nil for records that are not transactions. The results are
 // valid until the next call. The caller must check Err.
 func (s *State) Apply(r record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
-	return s.applyInPlace(&r, sink)
+	return s.applyAndExportChanges(&r, sink)
 }
 
 // Err reports that Apply has met a record that only a later version understands. Without that record, this tree would
@@ -57,9 +57,9 @@ func (s *State) Apply(r record.Record, sink tree.EventSink) (*tree.Transaction, 
 // records.
 func (s *State) Err() error { return s.unknown }
 
-// applyInPlace is Apply without copying the record. It also passes the changes to the callback s.ZooKeeper, if that
+// applyAndExportChanges is Apply without copying the record. It also passes the changes to the callback s.ZooKeeper, if that
 // is set.
-func (s *State) applyInPlace(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
+func (s *State) applyAndExportChanges(r *record.Record, sink tree.EventSink) (*tree.Transaction, *tree.Result) {
 	if s.ZooKeeper == nil {
 		return s.apply(r, sink)
 	}
@@ -87,7 +87,7 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 	case record.Transaction:
 		if err := tree.DecodeTransaction(r.Body(), &s.txn); err != nil {
 			if formats.IsUnknown(err) {
-				s.haltAfter(previous, previousChain, err)
+				s.haltAtUnknownRecord(previous, previousChain, err)
 				return nil, nil
 			}
 			// Leaders never propose a malformed transaction. If one exists anyway, every replica skips it.
@@ -97,7 +97,7 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 		s.Tree.Apply(r.Zxid, &s.txn, s.Watches, sink, &s.res)
 		if s.res.Err != wire.OK {
 			if err := s.txn.CheckKnown(); err != nil {
-				s.haltAfter(previous, previousChain, err)
+				s.haltAtUnknownRecord(previous, previousChain, err)
 				return nil, nil
 			}
 		}
@@ -117,10 +117,10 @@ func (s *State) apply(r *record.Record, sink tree.EventSink) (*tree.Transaction,
 	return nil, nil
 }
 
-// haltAfter takes the state back to record z, the last one before an unknown transaction. The unknown transaction has
+// haltAtUnknownRecord takes the state back to record z, the last one before an unknown transaction. The unknown transaction has
 // not changed the tree, so only the position needs to go back. Without this step, a snapshot could claim to contain
 // that transaction.
-func (s *State) haltAfter(z zxid.Zxid, chain uint64, why error) {
+func (s *State) haltAtUnknownRecord(z zxid.Zxid, chain uint64, why error) {
 	s.unknown = fmt.Errorf("record %s: %w", s.Zxid, why)
 	s.Zxid = z
 	s.Chain = chain

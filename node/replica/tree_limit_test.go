@@ -18,7 +18,7 @@ func TestTheLowerLimitStopsGrowth(t *testing.T) {
 	} {
 		leader := newScreeningLeader(t)
 		leader.opt.TreeBytesMax = limits.memory
-		leader.SetDiskLimit(limits.disks)
+		leader.SetDiskBasedTreeLimit(limits.disks)
 		_, failure := leader.repeat(func(i int) { leader.create(fmt.Sprint("/", i), 10_000, 0) })
 		require.Equal(t, "full", failure, name)
 		require.InDelta(t, fullLimit, leader.state.Tree.Bytes(), 11_000, name)
@@ -29,12 +29,12 @@ func TestTheLowerLimitStopsGrowth(t *testing.T) {
 func TestWritesInFlightLeaveTheReservesFreeWhenTheDisksLimitFalls(t *testing.T) {
 	for percent := int64(50); percent > 30; percent-- {
 		leader := newScreeningLeader(t)
-		leader.SetDiskLimit(fullLimit)
+		leader.SetDiskBasedTreeLimit(fullLimit)
 		for i := range 50 {
 			leader.create(fmt.Sprint("/", i), 10_000, 0)
 		}
 		leader.ready()
-		leader.SetDiskLimit(fullLimit * percent / 100)
+		leader.SetDiskBasedTreeLimit(fullLimit * percent / 100)
 		leader.completeWrites(len(leader.disk))
 		require.Len(t, leader.applied, 50)
 

@@ -36,14 +36,14 @@ func (w *World) flipBits(s *server, r *rand.Rand) {
 		w.flipBit(s, name, r.Int64N(size))
 	}
 	if r.IntN(3) == 0 {
-		w.crash(s, r)
+		w.crashAndRestart(s, r)
 	}
 }
 
 // flipBit flips a bit of a running server's file.
 func (w *World) flipBit(s *server, name string, at int64) {
 	w.trace("server %d: byte %d of %s rots", s.id, at, name)
-	if err := s.fs.Corrupt(name, at); err != nil {
+	if err := s.fs.FlipBit(name, at); err != nil {
 		w.fail("corrupt: %v", err)
 	}
 	s.noteDamage()
@@ -72,8 +72,8 @@ func (s *server) markFilesUnverified() {
 	s.fileDamage = fileDamage{run: s.run, scrubs: s.engine.Counters.Scrubs.Load(), logEnd: s.fileDamage.logEnd}
 }
 
-// checkDamageRepaired verifies the files of a damaged server, once the server has scrubbed them all and reports no more damage.
-func (w *World) checkDamageRepaired(s *server) {
+// verifyFilesOnceScrubbed verifies the files of a damaged server, once the server has scrubbed them all and reports no more damage.
+func (w *World) verifyFilesOnceScrubbed(s *server) {
 	if !s.damaged || !s.up {
 		return
 	}
@@ -97,18 +97,18 @@ func verifyFiles(fsys vfs.FS) error {
 		err = snapshot.Verify(fsys, "/data/snap", list[i].Name)
 	}
 	if err == nil {
-		_, _, err = wal.Inspect(fsys, "/data/log", func(record.Record) error { return nil })
+		_, _, err = wal.ForEachCommittedRecord(fsys, "/data/log", func(record.Record) error { return nil })
 	}
 	return err
 }
 
-// repair replaces the data directory of a damaged server that does not start, as soon as the cluster can do without it.
-func (w *World) repair(s *server, r *rand.Rand) {
+// replaceDirOfUnstartable replaces the data directory of a damaged server that does not start, as soon as the cluster can do without it.
+func (w *World) replaceDirOfUnstartable(s *server, r *rand.Rand) {
 	if w.err != nil || !s.damaged || s.up || !s.unusable {
 		return
 	}
 	if !w.canLoseDirectory(s) {
-		w.sched.after(1_000_000, func() { w.repair(s, r) })
+		w.sched.after(1_000_000, func() { w.replaceDirOfUnstartable(s, r) })
 		return
 	}
 	w.replaceDirectory(s)

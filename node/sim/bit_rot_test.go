@@ -31,7 +31,7 @@ func TestDamagedMinorityHeals(t *testing.T) {
 				}
 			}
 			emptied := w.servers[(leader+2)%5]
-			w.crash(emptied, w.diskRand)
+			w.crashAndRestart(emptied, w.diskRand)
 			w.replaceDirectory(emptied)
 			emptied.start()
 			w.endFaultsAndCheckRecovery()

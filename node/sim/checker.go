@@ -128,7 +128,7 @@ func (ch *checker) checkPersistOps(s *server, ops []zab.PersistOp) {
 // checkPromise checks that a data directory never promises one epoch to two different leaders
 // (rule one-promise-per-epoch).
 func (ch *checker) checkPromise(s *server, e zxid.Epoch, to zab.Incarnation) {
-	key := promise{s.identity(), e}
+	key := promise{s.dataDirIncarnation(), e}
 	if other, ok := ch.promises[key]; ok && other != to {
 		ch.w.fail("server %d promises epoch %d to the data directories %.4x and %.4x (one-promise-per-epoch)", s.id, e, other, to)
 	}
@@ -163,11 +163,11 @@ func (ch *checker) checkNewRecord(s *server, r record.Record) {
 	if r.Kind == record.Epoch && r.Chain == record.NextChain(0, r.Zxid, r.Kind, r.Body()) {
 		ch.checkBootstrap(s, r)
 	}
-	if hasMembers(r) {
+	if isConfigurationRecord(r) {
 		ch.configurations = append(ch.configurations, r.Zxid)
 	}
 	if r.Kind == record.Config {
-		ch.checkMemberChange(s, r)
+		ch.checkConfigWasRequested(s, r)
 	}
 	if r.Kind != record.Transaction {
 		return
@@ -182,14 +182,14 @@ func (ch *checker) checkNewRecord(s *server, r record.Record) {
 	case txn.IsBarrier():
 	case txn.Request != 0:
 		ch.proposals[r.Zxid] = request{txn.Origin, txn.Request}
-		ch.checkAttach(&txn)
+		ch.checkNoAbandonedAttach(&txn)
 		if txn.Op == tree.OpCreateSession || txn.Op == tree.OpAttachSession {
 			ch.needsNoReply[r.Zxid] = true
 		}
 	case txn.Op == tree.OpCloseSession:
 		ch.expiries[r.Zxid] = txn.Session
-		ch.w.checkExpired(s, txn.Session)
-		ch.checkExpiry(s, txn.Session)
+		ch.w.checkExpiredSessionWasSilent(s, txn.Session)
+		ch.checkNoExpiryInMigration(s, txn.Session)
 	}
 }
 
@@ -212,7 +212,7 @@ func (ch *checker) checkBootstrap(s *server, r record.Record) {
 // delivered everything that any server delivered from earlier epochs
 // (rule deliver-before-proposing).
 func (ch *checker) checkPrimaryIntegrity(s *server, e zxid.Epoch) {
-	if ch.leaders[e] != s.identity() {
+	if ch.leaders[e] != s.dataDirIncarnation() {
 		return // the leader is the first to log its own proposals
 	}
 	for earlier, z := range ch.lastApplied {
@@ -222,14 +222,14 @@ func (ch *checker) checkPrimaryIntegrity(s *server, e zxid.Epoch) {
 	}
 }
 
-func (ch *checker) checkEvent(s *server, e *zab.Event) {
+func (ch *checker) onCoreEvent(s *server, e *zab.Event) {
 	ch.w.trace("server %d %s, %s %s", s.id, e, e.Zxid, e.Detail)
-	ch.w.network.twins.maybeReroute(s, e)
+	ch.w.network.twins.maybeSwitchAddressOnEvent(s, e)
 	switch e.Kind {
 	case zab.Established:
 		ch.checkNewLeader(s, e.Epoch)
 	case zab.MembersChanged:
-		ch.checkMembersChanged(s, e.Zxid)
+		ch.checkOldQuorumHasConfig(s, e.Zxid)
 	case zab.LeadershipOffered:
 		if s.id == ch.leaderID {
 			ch.successor = e.Server
@@ -244,10 +244,10 @@ func (ch *checker) checkEvent(s *server, e *zab.Event) {
 func (ch *checker) checkNewLeader(s *server, e zxid.Epoch) {
 	ch.established++
 	ch.establishedAt = ch.w.sched.now
-	if other, ok := ch.leaders[e]; ok && other != s.identity() {
-		ch.w.fail("epoch %d has two leaders, with the data directories %.4x and %.4x (one-leader-per-epoch)", e, other, s.identity())
+	if other, ok := ch.leaders[e]; ok && other != s.dataDirIncarnation() {
+		ch.w.fail("epoch %d has two leaders, with the data directories %.4x and %.4x (one-leader-per-epoch)", e, other, s.dataDirIncarnation())
 	}
-	ch.leaders[e] = s.identity()
+	ch.leaders[e] = s.dataDirIncarnation()
 	if s.id != ch.leaderID {
 		if ch.leaderID != 0 && ch.w.servers[ch.leaderID-1].broken {
 			ch.leasesEndUntil = ch.w.sched.now + 100_000
@@ -264,9 +264,9 @@ func (ch *checker) checkNewLeader(s *server, e zxid.Epoch) {
 	}
 }
 
-// checkMembersChanged checks a configuration that a leader committed: a majority of the previous
+// checkOldQuorumHasConfig checks a configuration that a leader committed: a majority of the previous
 // configuration must have it too (rule two-majorities).
-func (ch *checker) checkMembersChanged(s *server, z zxid.Zxid) {
+func (ch *checker) checkOldQuorumHasConfig(s *server, z zxid.Zxid) {
 	if !s.core().IsLeader() || len(s.inForce) < 2 {
 		return
 	}
@@ -313,10 +313,10 @@ func (ch *checker) checkStep(s *server) {
 	if !s.serving() || !core.IsLeader() {
 		s.leadsSince = ch.w.sched.now
 	}
-	ch.forgetHandshakes(s)
-	ch.checkRepaired(s)
+	ch.pruneHandshakes(s)
+	ch.checkLostFileRestored(s)
 	ch.checkNoDigestMismatch(s)
-	ch.checkInFlight(s)
+	ch.checkWindowAndConfigLimits(s)
 	ch.checkCoreInvariants(s)
 }
 
@@ -338,18 +338,18 @@ func (ch *checker) checkCoreInvariants(s *server) {
 	}
 }
 
-// noteCommit records a server's commit point.
-func (ch *checker) noteCommit(s *server) {
+// checkIfCommitAdvanced records a server's commit point.
+func (ch *checker) checkIfCommitAdvanced(s *server) {
 	core := s.core()
 	s.inForce = core.InForce()
 	if z := core.Committed(); z > ch.committed.zxid {
-		ch.checkCommit(s, z)
+		ch.checkAndRecordCommit(s, z)
 	}
 }
 
-// checkCommit checks a commit point that is higher than any before (rules majority-commits,
+// checkAndRecordCommit checks a commit point that is higher than any before (rules majority-commits,
 // commit-own-epoch).
-func (ch *checker) checkCommit(s *server, z zxid.Zxid) {
+func (ch *checker) checkAndRecordCommit(s *server, z zxid.Zxid) {
 	e, ok := s.history.written.at(z)
 	if !ok {
 		ch.w.fail("server %d commits %s, which is not in its log", s.id, z)
@@ -383,19 +383,19 @@ func (ch *checker) checkApplied(s *server, before zxid.Zxid) {
 	if st.Zxid <= before {
 		ch.w.fail("server %d applied %s after %s (apply-what-is-committed)", s.id, st.Zxid, before)
 	}
-	ch.compareState(s, st)
-	ch.trackActiveCluster(s)
+	ch.checkStateMatchesOthers(s, st)
+	ch.trackInactivePeriods(s)
 }
 
 // checkNoDigestMismatch checks that the servers' own comparison of their trees reports no mismatch. A report would be a
-// false alarm, because compareState would have found a real difference first.
+// false alarm, because checkStateMatchesOthers would have found a real difference first.
 func (ch *checker) checkNoDigestMismatch(s *server) {
 	if m := s.engine.Replica().DigestMismatch(); m != nil && !ch.treeChanged {
 		ch.w.fail("server %d raises a false alarm: %s (same-record-same-state)", s.id, m)
 	}
 }
 
-func (ch *checker) compareState(s *server, st *replica.State) {
+func (ch *checker) checkStateMatchesOthers(s *server, st *replica.State) {
 	if c, ok := ch.chains[st.Zxid]; !ok || c != st.Chain {
 		ch.w.fail("server %d has a different history up to %s than other servers (one-order)", s.id, st.Zxid)
 	}
@@ -413,15 +413,15 @@ func (ch *checker) compareState(s *server, st *replica.State) {
 
 // archiveLog saves the log of a data directory that is lost.
 func (ch *checker) archiveLog(s *server) {
-	if id := s.identity(); id != [16]byte{} {
+	if id := s.dataDirIncarnation(); id != [16]byte{} {
 		ch.archive[id] = slices.Clone(s.history.durable)
 	}
 	s.history = diskHistory{}
 }
 
-func (ch *checker) checkInstalled(s *server) {
+func (ch *checker) checkInstalledSnapshot(s *server) {
 	ch.snapshots++
-	ch.compareState(s, s.state.Current())
+	ch.checkStateMatchesOthers(s, s.state.Current())
 	if s.state.Mode() == state.ReadWrite || s.hasClients() {
 		ch.w.fail("server %d still serves clients of the state that a snapshot replaced (clients-see-every-change)", s.id)
 	}

@@ -148,13 +148,13 @@ func (c *client) replyTimeoutUs() int64 {
 	return int64(c.timeoutMs) * 1000 * 2 / 3
 }
 
-// ping keeps the session alive.
-func (c *client) ping() {
+// pingPeriodically keeps the session alive.
+func (c *client) pingPeriodically() {
 	if c.w.failed() || c.stopped {
 		return
 	}
 	timeout := int64(c.timeoutMs) * 1000
-	c.w.sched.after(timeout/10, c.ping)
+	c.w.sched.after(timeout/10, c.pingPeriodically)
 	if c.hasSession && !c.pingsManually && c.w.sched.now-c.lastCall > timeout/3 {
 		c.send(&call{xid: wire.XidPing, kind: "ping"}, wire.OpPing, nil)
 	}
@@ -208,7 +208,7 @@ func (c *client) onDisconnect(sock *socket) {
 	if c.conn != sock {
 		return
 	}
-	c.checkDisconnect(sock)
+	c.checkDisconnectIsExcused(sock)
 	if c.sidecar != nil {
 		c.sidecar.end()
 		c.sidecar = nil
@@ -223,8 +223,8 @@ func (c *client) onDisconnect(sock *socket) {
 	c.forgetConnection()
 }
 
-// checkDisconnect checks that a server has a reason to close the connection.
-func (c *client) checkDisconnect(sock *socket) {
+// checkDisconnectIsExcused checks that a server has a reason to close the connection.
+func (c *client) checkDisconnectIsExcused(sock *socket) {
 	unexpected := c.hasSession && !sock.clientGone && !c.closing
 	if unexpected && !sock.leaseEnded && sock.s.mustNotDisconnect() {
 		c.w.fail("client %d lost its connection to server %d, although nothing is broken", c.n, sock.s.id)
@@ -310,14 +310,14 @@ func (c *client) onConnectResponse(r *wire.Reader) {
 	}
 	if a.SessionID != c.session {
 		c.forgetSession()
-		c.w.check.sessionBegins(uint64(a.SessionID))
+		c.w.check.forgetReusedLocalSession(uint64(a.SessionID))
 	}
 	if a.SessionID == c.session && a.TimeoutMs < c.timeoutMs {
 		c.w.fail("server %d shortens the timeout of client %d from %d to %d ms (timeouts-never-shrink-unasked)",
 			c.conn.s.id, c.n, c.timeoutMs, a.TimeoutMs)
 	}
 	c.session, c.password, c.timeoutMs, c.hasSession = a.SessionID, a.Password, a.TimeoutMs, true
-	c.w.check.sessionMoved(c, c.w.check.committed.zxid)
+	c.w.check.noteSessionMoved(c, c.w.check.committed.zxid)
 	c.user.begin()
 }
 
@@ -374,7 +374,7 @@ func (c *client) onReply(r *wire.Reader) {
 		c.w.fail("client %d got an answer as of %s, but only %s is committed (answered-is-done)", c.n, z,
 			c.w.check.committed.zxid)
 	}
-	c.checkEventsThrough(z, &req)
+	c.checkNoMissedWatchEvents(z, &req)
 	if c.sidecar != nil {
 		body := *r
 		c.sidecar.checkReply(&req, h, body.Rest())

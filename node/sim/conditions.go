@@ -79,8 +79,8 @@ func simulatedSize(m *zab.Message) int64 {
 // arrivingEveryUs is how often a transport reports the bytes of an incomplete message.
 const arrivingEveryUs = 100_000
 
-// transmit sends size bytes on a link, and returns when the last one has left. Nothing overtakes them, not even a ping.
-func (n *network) transmit(from *server, l *simLink, size int64) int64 {
+// reserveBandwidth sends size bytes on a link, and returns when the last one has left. Nothing overtakes them, not even a ping.
+func (n *network) reserveBandwidth(from *server, l *simLink, size int64) int64 {
 	to, run, _ := l.other(from)
 	d, now := direction{from.id, to.id}, n.w.sched.now
 	mbit := n.w.conditions.mbit[d]

@@ -15,9 +15,9 @@ type droppedConn struct {
 	lastOut int64     // the value of sock.lastOut at the previous check
 }
 
-// sessionMoved records that a client has resumed its session on a new connection. The move was committed no later than
+// noteSessionMoved records that a client has resumed its session on a new connection. The move was committed no later than
 // the given zxid.
-func (ch *checker) sessionMoved(c *client, at zxid.Zxid) {
+func (ch *checker) noteSessionMoved(c *client, at zxid.Zxid) {
 	for i := range ch.droppedConns {
 		if dropped := &ch.droppedConns[i]; dropped.sock.c == c && dropped.session == c.session && dropped.moved == 0 {
 			dropped.moved = at
@@ -25,10 +25,10 @@ func (ch *checker) sessionMoved(c *client, at zxid.Zxid) {
 	}
 }
 
-// checkConnections checks once a second that every session has one connection. When a server learns that a session has
+// checkMovedSessionConnsClosed checks once a second that every session has one connection. When a server learns that a session has
 // moved, it must close the old connection after sending the last replies. A slow server may need a second for that
 // (rule one-connection-per-session).
-func (ch *checker) checkConnections() {
+func (ch *checker) checkMovedSessionConnsClosed() {
 	gone := func(dropped droppedConn) bool {
 		return dropped.sock.ended || dropped.sock.closed || !dropped.sock.task.alive()
 	}

@@ -22,7 +22,7 @@ const copyHost = "copy"
 // members, and start at once or some seconds apart. In some runs they behave like Kubernetes pods, or have anyHost in
 // their own rows of the table.
 func (w *World) startClusterOnCopiedDisks(chosen *server, r *rand.Rand) {
-	cfg := w.newestMembers()
+	cfg := w.newestCommittedConfig()
 	if cfg == nil || len(cfg.Members) < 2 || len(w.copies) > 0 {
 		return
 	}
@@ -39,7 +39,7 @@ func (w *World) startClusterOnCopiedDisks(chosen *server, r *rand.Rand) {
 		if original.damaged || onlyOne && original != chosen {
 			continue
 		}
-		c := w.copyDisk(original, staging, r)
+		c := w.addMachineOnDiskCopy(original, staging, r)
 		c.isPod = arePods
 		if haveAnyHost {
 			c.table = staging.withHost(c.id, anyHost)
@@ -60,15 +60,15 @@ func (w *World) stagingTable(members []*server, copied ...*server) table {
 	return t
 }
 
-// copyDisk returns a machine with a snapshot of a server's volume, which is not started yet.
-func (w *World) copyDisk(original *server, t table, r *rand.Rand) *server {
+// addMachineOnDiskCopy returns a machine with a snapshot of a server's volume, which is not started yet.
+func (w *World) addMachineOnDiskCopy(original *server, t table, r *rand.Rand) *server {
 	w.outsidersStarted++
 	c := &server{
 		w:         w,
 		id:        original.id,
 		outsider:  w.outsidersStarted,
 		isCopy:    true,
-		fs:        original.fs.Crash(r),
+		fs:        original.fs.CloneAfterPowerCut(r),
 		secrets:   r,
 		clockRate: 1,
 		table:     t,
@@ -117,9 +117,9 @@ func (w *World) diskCloneOf(id zxid.ServerID) *server {
 	return nil
 }
 
-// checkAccepted is called when s has accepted another server's handshake. It checks that s has not let a copy into the
+// checkPeerIsNotDiskCopy is called when s has accepted another server's handshake. It checks that s has not let a copy into the
 // original cluster.
-func (s *server) checkAccepted(other *server) {
+func (s *server) checkPeerIsNotDiskCopy(other *server) {
 	switch {
 	case s.outsider != 0 || !other.isCopy:
 	case other.row().Host == s.w.servers[other.id-1].row().Host:
@@ -129,12 +129,12 @@ func (s *server) checkAccepted(other *server) {
 	}
 }
 
-// maybeStartClone runs a copy of a member with that member's own settings, in some runs (rule the-address-decides). The
+// maybeRunCloneBriefly runs a copy of a member with that member's own settings, in some runs (rule the-address-decides). The
 // cluster is quiet, so the copy lacks nothing. All servers must be connected to the original. A server that is not
 // connected to it could not tell the clone from an original that has moved to another machine.
-func (w *World) maybeStartClone(r *rand.Rand) {
+func (w *World) maybeRunCloneBriefly(r *rand.Rand) {
 	original := w.servers[r.IntN(len(w.servers))]
-	if r.IntN(3) > 0 || len(w.copies) > 0 || w.newestMembers().Member(original.id) == nil {
+	if r.IntN(3) > 0 || len(w.copies) > 0 || w.newestCommittedConfig().Member(original.id) == nil {
 		return
 	}
 	for _, s := range w.servers {
@@ -142,7 +142,7 @@ func (w *World) maybeStartClone(r *rand.Rand) {
 			return
 		}
 	}
-	clone := w.copyDisk(original, original.table, r)
+	clone := w.addMachineOnDiskCopy(original, original.table, r)
 	clone.joins = original.joins
 	clone.startDiskClone()
 	w.run(1_000_000)

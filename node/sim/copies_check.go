@@ -23,9 +23,9 @@ func (s *server) votingIncarnation(id zxid.ServerID) zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// noteProgress records what an election message says about its sender's disk.
-func (s *server) noteProgress(from *server, last zxid.Zxid) {
-	inc := zab.Incarnation(from.identity())
+// noteVoterLastZxid records what an election message says about its sender's disk.
+func (s *server) noteVoterLastZxid(from *server, last zxid.Zxid) {
+	inc := zab.Incarnation(from.dataDirIncarnation())
 	if s.votingIncarnation(from.id) == inc && !from.isCopy {
 		s.progressOf[inc] = max(s.progressOf[inc], last)
 	} else {

@@ -21,7 +21,7 @@ func quietServers(seed uint64) *World {
 func (w *World) restartInTurn(t *testing.T) {
 	t.Helper()
 	for _, s := range w.servers {
-		w.shutDown(s)
+		w.killWithoutRestart(s)
 		w.run(2_000_000)
 		s.start()
 		w.await(t, "all servers serve", w.allServe)
@@ -41,7 +41,7 @@ func TestCopiesBecomeASeparateCluster(t *testing.T) {
 	for _, w := range []*World{quietServers(1), threeServers(2)} {
 		staging := w.stagingTable(w.servers, w.servers...)
 		for _, s := range w.servers {
-			w.copyDisk(s, staging, w.randomStream(84)).startDiskClone()
+			w.addMachineOnDiskCopy(s, staging, w.randomStream(84)).startDiskClone()
 			w.run(1_000_000)
 		}
 		require.Len(t, w.copies, 3)
@@ -56,10 +56,10 @@ func TestOriginalsStartBesideAStagingCluster(t *testing.T) {
 	w := quietServers(3)
 	staging := w.stagingTable(w.servers, w.servers...)
 	for _, s := range w.servers {
-		w.shutDown(s)
+		w.killWithoutRestart(s)
 	}
 	for _, s := range w.servers[:2] {
-		w.copyDisk(s, staging, w.randomStream(84)).startDiskClone()
+		w.addMachineOnDiskCopy(s, staging, w.randomStream(84)).startDiskClone()
 	}
 	w.await(t, "the copies serve", w.copies[0].serving)
 	for _, s := range slices.Backward(w.servers) {
@@ -74,8 +74,8 @@ func TestCopiedPodDoesNotReplaceItsOriginal(t *testing.T) {
 	t.Parallel()
 	w := threeServers(4)
 	original := w.aFollower()
-	w.shutDown(original)
-	c := w.copyDisk(original, w.stagingTable(w.servers, w.servers...), w.randomStream(84))
+	w.killWithoutRestart(original)
+	c := w.addMachineOnDiskCopy(original, w.stagingTable(w.servers, w.servers...), w.randomStream(84))
 	c.isPod = true
 	c.startDiskClone()
 	w.run(7_000_000)
@@ -90,13 +90,13 @@ func TestCopyThatCallsDoesNotReplaceItsOriginal(t *testing.T) {
 	t.Parallel()
 	w := threeServers(4)
 	original := w.aFollower()
-	w.shutDown(original)
-	c := w.copyDisk(original, w.stagingTable(w.servers, w.servers...), w.randomStream(84))
+	w.killWithoutRestart(original)
+	c := w.addMachineOnDiskCopy(original, w.stagingTable(w.servers, w.servers...), w.randomStream(84))
 	c.startDiskClone()
 	w.run(1_000_000)
 	for _, s := range w.servers {
 		if s != original {
-			require.False(t, s.transport.acceptsFrom(c, s.row().ElectionAddress()))
+			require.False(t, s.transport.handshakeIfNeeded(c, s.row().ElectionAddress()))
 		}
 	}
 	require.False(t, c.gone)
@@ -109,7 +109,7 @@ func TestMembersWithOutdatedTablesFindEachOther(t *testing.T) {
 	t.Parallel()
 	w := threeServers(11)
 	for _, s := range w.servers {
-		w.shutDown(s)
+		w.killWithoutRestart(s)
 	}
 	for _, s := range w.servers {
 		for _, other := range w.servers {
@@ -134,7 +134,7 @@ func TestMembersFindAServerInTheirFiles(t *testing.T) {
 	t.Parallel()
 	w := threeServers(10)
 	first := w.aFollower()
-	w.shutDown(first)
+	w.killWithoutRestart(first)
 	w.lostAddress = first.row().ElectionAddress()
 	edited := w.stagingTable(w.servers, w.servers...).withHost(first.id, "new")
 	for _, s := range w.servers {
@@ -148,7 +148,7 @@ func TestMembersFindAServerInTheirFiles(t *testing.T) {
 func TestCloneDoesNotDisplaceItsOriginal(t *testing.T) {
 	t.Parallel()
 	w := quietServers(5)
-	w.copyDisk(w.servers[0], w.servers[0].table, w.randomStream(84)).startDiskClone()
+	w.addMachineOnDiskCopy(w.servers[0], w.servers[0].table, w.randomStream(84)).startDiskClone()
 	w.run(2_000_000)
 	w.restartInTurn(t)
 }
@@ -164,10 +164,10 @@ func TestMovedServerServesAtOnce(t *testing.T) {
 	edited := slices.Clone(moved.table)
 	edited.row(moved.id).Address = row.String()
 	for _, s := range slices.Backward(w.servers) {
-		w.restartWith(s, edited, w.randomStream(84))
+		w.restartWithTable(s, edited, w.randomStream(84))
 		w.await(t, "all servers serve", w.allServe)
 	}
-	w.await(t, "the members follow the table", func() bool { return sameMembers(w.newestMembers().Members, edited) })
+	w.await(t, "the members follow the table", func() bool { return sameMembers(w.newestCommittedConfig().Members, edited) })
 }
 
 // The old host starts before the others have the new table.
@@ -175,8 +175,8 @@ func TestOldHostDoesNotDisplaceAMovedServer(t *testing.T) {
 	t.Parallel()
 	w := threeServers(8)
 	moved := w.aFollower()
-	w.shutDown(moved)
-	oldHost := w.copyDisk(moved, moved.table, w.randomStream(84))
+	w.killWithoutRestart(moved)
+	oldHost := w.addMachineOnDiskCopy(moved, moved.table, w.randomStream(84))
 	row := moved.row()
 	w.lostAddress = row.ElectionAddress()
 	row.Host += "-new"
@@ -209,8 +209,8 @@ func TestSeveralServersMoveInOneChange(t *testing.T) {
 	for _, s := range []*server{first, leader} {
 		row := s.row()
 		w.lostAddress = row.ElectionAddress()
-		w.restartWith(s, edited, w.randomStream(84))
+		w.restartWithTable(s, edited, w.randomStream(84))
 		w.await(t, "all servers serve", w.allServe)
 	}
-	w.await(t, "the members follow the table", func() bool { return sameMembers(w.newestMembers().Members, edited) })
+	w.await(t, "the members follow the table", func() bool { return sameMembers(w.newestCommittedConfig().Members, edited) })
 }

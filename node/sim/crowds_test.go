@@ -101,15 +101,15 @@ func (w *World) startScripted(s *server, script func(*client)) *client {
 	return c
 }
 
-func (c *client) expectSuccess(kind string) *call { return &call{kind: kind, onReply: c.expect()} }
+func (c *client) expectSuccess(kind string) *call { return &call{kind: kind, onReply: c.expectOKOr()} }
 
 func (c *client) get(path string) {
-	c.send(c.expectSuccess("get"), wire.OpGetData, getBody(path, false))
+	c.send(c.expectSuccess("get"), wire.OpGetData, encodePathWatchRequest(path, false))
 }
 
 // getUnshared reads a znode in a way whose reply no other client can share.
 func (c *client) getUnshared(path string) {
-	body := append(wire.AppendMultiOp(nil, wire.OpGetData), getBody(path, false)...)
+	body := append(wire.AppendMultiOp(nil, wire.OpGetData), encodePathWatchRequest(path, false)...)
 	c.send(c.expectSuccess("multiRead"), wire.OpMultiRead, wire.AppendMultiEnd(body))
 }
 

@@ -71,13 +71,15 @@ func (l *diskHistory) noteQueued(op *zab.PersistOp, installed entry) {
 
 func (l *diskHistory) noteConfigurations(recs []record.Record) {
 	for _, r := range recs {
-		if hasMembers(r) {
+		if isConfigurationRecord(r) {
 			l.configurations = append(l.configurations, r.Zxid)
 		}
 	}
 }
 
-func hasMembers(r record.Record) bool { return r.Kind != record.Transaction && len(r.Body()) > 0 }
+func isConfigurationRecord(r record.Record) bool {
+	return r.Kind != record.Transaction && len(r.Body()) > 0
+}
 
 // applyOp returns the entries that a log has after op. If op is a PersistInstall, the argument 'installed' is the last
 // record of its snapshot.
@@ -99,8 +101,8 @@ func applyOp(e entries, op *zab.PersistOp, installed entry) entries {
 	return e
 }
 
-// durableThrough records that the operations up to seq were reported as durable.
-func (l *diskHistory) durableThrough(seq uint64) {
+// markDurableThrough records that the operations up to seq were reported as durable.
+func (l *diskHistory) markDurableThrough(seq uint64) {
 	for len(l.queue) > 0 && l.queue[0].Seq <= seq {
 		op := &l.queue[0]
 		installed, _ := l.written.at(op.Zxid)

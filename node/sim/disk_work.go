@@ -19,8 +19,8 @@ type powerCut struct {
 	r        *rand.Rand
 }
 
-// cutPower makes the power fail at the server's n-th write to its disk from now.
-func (s *server) cutPower(n int, r *rand.Rand) { s.power = powerCut{armed: true, after: n, r: r} }
+// armPowerCut makes the power fail at the server's n-th write to its disk from now.
+func (s *server) armPowerCut(n int, r *rand.Rand) { s.power = powerCut{armed: true, after: n, r: r} }
 
 // targetedPowerCuts aims power cuts at the rare kinds of disk work: promises, truncations, snapshots from a leader, and
 // membership changes.
@@ -34,7 +34,7 @@ type targetedPowerCuts struct {
 func (w *World) crashAtRareWrites(s *server, r *rand.Rand) {
 	w.check.rareWrites = targetedPowerCuts{remaining: 1 + r.IntN(3), r: r}
 	if r.IntN(2) == 0 {
-		w.withLeader(func(leader *server) { w.reconfigure(leader, r) })
+		w.withLeader(func(leader *server) { w.requestRandomReconfig(leader, r) })
 	} else {
 		w.interruptLeaderLink(s, r)
 	}
@@ -47,7 +47,7 @@ func (t *targetedPowerCuts) maybeCutPower(s *server, op *zab.PersistOp) {
 	oneIn := 1
 	switch op.Kind {
 	case zab.PersistAppend:
-		if !slices.ContainsFunc(op.Records, hasMembers) {
+		if !slices.ContainsFunc(op.Records, isConfigurationRecord) {
 			return
 		}
 	case zab.PersistBarrier:
@@ -58,7 +58,7 @@ func (t *targetedPowerCuts) maybeCutPower(s *server, op *zab.PersistOp) {
 	}
 	if t.r.IntN(oneIn) == 0 {
 		t.remaining--
-		s.cutPower(1+t.r.IntN(10), t.r)
+		s.armPowerCut(1+t.r.IntN(10), t.r)
 	}
 }
 
@@ -72,7 +72,7 @@ func (s *server) diskFaultHook(op vfs.Op, name string) error {
 		return errLogEndLost
 	}
 	if op == vfs.OpRemove {
-		s.beforeFileRemoval(name)
+		s.checkSnapshotRemoval(name)
 	}
 	if s.power.armed && op.ModifiesDisk() {
 		s.power.after--
@@ -123,11 +123,11 @@ func (s *server) crashDuringWrite() {
 	r := s.power.r
 	s.power = powerCut{}
 	if s.up {
-		s.w.crash(s, r)
+		s.w.crashAndRestart(s, r)
 		return
 	}
 	s.run++
-	s.fs = s.fs.Crash(r)
+	s.fs = s.fs.CloneAfterPowerCut(r)
 	s.w.restartLater(s, r.Int64N(1_000_000))
 }
 
@@ -147,16 +147,16 @@ func (s *server) unfreezeDisk() {
 	s.diskSteps = nil
 }
 
-// diskFailed ends a server whose disk failed (rule failed-sync-is-final). It is a violation if the
+// crashOnDiskError ends a server whose disk failed (rule failed-sync-is-final). It is a violation if the
 // run did not make the disk fail.
-func (s *server) diskFailed(err error) {
+func (s *server) crashOnDiskError(err error) {
 	s.w.trace("server %d: disk: %v", s.id, err)
 	if failedSync := s.syncFailed && errors.Is(err, syscall.EIO); !failedSync && !s.damaged {
 		s.w.fail("server %d: disk: %v", s.id, err)
 		return
 	}
 	s.failSyncs = false
-	s.w.crash(s, s.w.diskRand)
+	s.w.crashAndRestart(s, s.w.diskRand)
 }
 
 // randomFile picks a random file of the data directory.

@@ -12,9 +12,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// terminate stops a server as SIGTERM does, so that it drains its clients first. Half of the time it stops the leader
+// drainRandomServers stops a server as SIGTERM does, so that it drains its clients first. Half of the time it stops the leader
 // instead of s, and sometimes it stops all servers at once.
-func (w *World) terminate(s *server, r *rand.Rand) {
+func (w *World) drainRandomServers(s *server, r *rand.Rand) {
 	chosen := []*server{s}
 	switch r.IntN(6) {
 	case 0:
@@ -30,9 +30,9 @@ func (w *World) terminate(s *server, r *rand.Rand) {
 				s.later(0, func() {
 					w.check.noteDrained(s)
 					if r.IntN(2) == 0 {
-						w.stopCleanly(s, r)
+						w.restartCleanly(s, r)
 					} else {
-						w.kill(s, r)
+						w.killAndRestart(s, r)
 					}
 				})
 			})
@@ -68,8 +68,8 @@ func (h recordingClients) StopAccepting() (disconnectClients func() (left, inDou
 	return h.Service.StopAccepting()
 }
 
-// noteWarning is a hook that gets the warnings in the server's log.
-func (s *server) noteWarning(_ *zerolog.Event, _ zerolog.Level, message string) {
+// detectUnfinishedDrain is a hook that gets the warnings in the server's log.
+func (s *server) detectUnfinishedDrain(_ *zerolog.Event, _ zerolog.Level, message string) {
 	if s.drainResult != nil && strings.HasPrefix(message, "stopping before all clients have their answers") {
 		s.drainResult.warned = true
 	}
@@ -140,9 +140,9 @@ func (w *World) requireCleanDrain(r *rand.Rand) {
 	}
 	w.check.noteDrained(s)
 	s.stop()
-	s.fs.Kill()
+	s.fs.SimulateProcessDeath()
 	w.network.onCrash(s)
-	w.awaitServing(w.servers, r)
+	w.repairUntilServing(w.servers, r)
 }
 
 // checkDrainedWrites checks, for every drain without a warning, that the clients got replies to all their committed

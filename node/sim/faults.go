@@ -15,22 +15,22 @@ var faults = []struct {
 	kind string
 	do   func(w *World, s *server, r *rand.Rand)
 }{
-	{"crash", (*World).crash},
-	{"kill", (*World).kill},
+	{"crash", (*World).crashAndRestart},
+	{"kill", (*World).killAndRestart},
 	{"crash leader", func(w *World, _ *server, r *rand.Rand) {
-		w.withLeader(func(s *server) { w.crash(s, r) })
+		w.withLeader(func(s *server) { w.crashAndRestart(s, r) })
 	}},
 	{"crash all", func(w *World, _ *server, r *rand.Rand) {
 		if r.IntN(3) == 0 {
 			for _, s := range w.servers {
-				w.crash(s, r)
+				w.crashAndRestart(s, r)
 			}
 		}
 	}},
-	{"crash in a write", func(_ *World, s *server, r *rand.Rand) { s.cutPower(1+r.IntN(40), r) }},
+	{"crash in a write", func(_ *World, s *server, r *rand.Rand) { s.armPowerCut(1+r.IntN(40), r) }},
 	{"crash in a start", func(w *World, s *server, r *rand.Rand) {
-		w.crash(s, r)
-		s.cutPower(1+r.IntN(30), r)
+		w.crashAndRestart(s, r)
+		s.armPowerCut(1+r.IntN(30), r)
 	}},
 	{"pause", func(w *World, s *server, r *rand.Rand) { s.pause(w.sched.now + r.Int64N(5_000_000)) }},
 	{"pause leader", func(w *World, _ *server, r *rand.Rand) {
@@ -69,7 +69,7 @@ var faults = []struct {
 		w.swapDirectories(s, w.servers[r.IntN(len(w.servers))], r)
 	}},
 	{"clock", func(_ *World, s *server, r *rand.Rand) { s.wallOffset += r.Int64N(7_200_000) - 3_600_000 }},
-	{"members", (*World).reconfigure},
+	{"members", (*World).requestRandomReconfig},
 	{"hand over", func(_ *World, s *server, _ *rand.Rand) {
 		s.runInLoop(func(r *replica.Replica) { r.TransferLeadership(0) })
 	}},
@@ -80,7 +80,7 @@ var faults = []struct {
 	{"renewal beside a leader", (*World).renewEpochWhileOtherLeads},
 	{editsTables, (*World).editTables},
 	{outsiders, (*World).startServersOfOtherCluster},
-	{drains, (*World).terminate},
+	{drains, (*World).drainRandomServers},
 	{stalledWorker, (*World).stallWorker},
 	{stalledLoop, (*World).stallLoop},
 	{heldUpLink, (*World).delayLink},
@@ -135,36 +135,36 @@ func (w *World) endFaults() {
 	}
 }
 
-// crash cuts a server's power. Writes that were not synced may be lost. The server restarts after
+// crashAndRestart cuts a server's power. Writes that were not synced may be lost. The server restarts after
 // a while.
-func (w *World) crash(s *server, r *rand.Rand) {
+func (w *World) crashAndRestart(s *server, r *rand.Rand) {
 	if !s.up {
 		return
 	}
 	w.crashed++
 	w.trace("server %d crashes", s.id)
 	s.stop()
-	s.fs = s.fs.Crash(r)
+	s.fs = s.fs.CloneAfterPowerCut(r)
 	w.network.onCrash(s)
 	w.restartLater(s, r.Int64N(3_000_000))
 }
 
-// kill ends a process but not its machine. Its writes are in the page cache, and may still be lost
+// killAndRestart ends a process but not its machine. Its writes are in the page cache, and may still be lost
 // later if they were not synced.
-func (w *World) kill(s *server, r *rand.Rand) {
+func (w *World) killAndRestart(s *server, r *rand.Rand) {
 	if !s.up {
 		return
 	}
 	w.crashed++
 	w.trace("server %d is killed", s.id)
 	s.stop()
-	s.fs.Kill()
+	s.fs.SimulateProcessDeath()
 	w.network.onCrash(s)
 	back := r.Int64N(1_000_000)
 	w.restartLater(s, back)
 	if r.IntN(2) == 0 {
 		// Cut the power before the new process has synced what it found in the page cache.
-		w.sched.after(back+r.Int64N(200_000), func() { w.crash(s, r) })
+		w.sched.after(back+r.Int64N(200_000), func() { w.crashAndRestart(s, r) })
 	}
 }
 
@@ -195,7 +195,7 @@ func (w *World) canLoseDirectory(s *server) bool {
 			forgotten := false
 			others := isQuorum(cfg, func(m *zab.Member) bool {
 				p := w.servers[m.ID-1]
-				forgotten = forgotten || p != s && m.Incarnation != p.identity()
+				forgotten = forgotten || p != s && m.Incarnation != p.dataDirIncarnation()
 				return p != s
 			})
 			if forgotten || !others {
@@ -222,7 +222,7 @@ func (w *World) wipeDataDir(s *server, r *rand.Rand) {
 	if !w.canLoseDirectory(s) {
 		return
 	}
-	w.crash(s, r)
+	w.crashAndRestart(s, r)
 	w.replaceDirectory(s)
 }
 
@@ -234,7 +234,7 @@ func (w *World) replaceDirectory(s *server) {
 	s.fs, s.disk = vfs.NewMemory(), nil
 	s.incarnation++
 	s.damaged, s.unusable, s.fileDamage = false, false, fileDamage{}
-	s.join()
+	s.configureToJoin()
 }
 
 // swapDirectories tries to start two servers on each other's data directories. Both must refuse.
@@ -243,8 +243,8 @@ func (w *World) swapDirectories(a, b *server, r *rand.Rand) {
 	if a == b || a.damaged || b.damaged || !a.up || !b.up {
 		return
 	}
-	w.crash(a, r)
-	w.crash(b, r)
+	w.crashAndRestart(a, r)
+	w.crashAndRestart(b, r)
 	a.fs, b.fs = b.fs, a.fs
 	for _, s := range []*server{a, b} {
 		if s.canStart() {

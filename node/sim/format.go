@@ -20,9 +20,9 @@ type formatSwitch struct {
 	rounds   int              // the number of rounds that clickHouseWorkload has completed
 }
 
-// maybeSwitchFormat starts a formatSwitch and a client that sends ClickHouse Keeper's writes, in a third of the random
+// maybeStartFormatUpgrade starts a formatSwitch and a client that sends ClickHouse Keeper's writes, in a third of the random
 // runs that could have them. Runs with a single client keep their light load.
-func (w *World) maybeSwitchFormat() {
+func (w *World) maybeStartFormatUpgrade() {
 	r := w.randomStream(111)
 	if w.params.clients == 1 || w.params.migrates || w.mode == Lasting || w.params.throttle.RefuseWait > 0 || r.IntN(3) > 0 {
 		return
@@ -31,9 +31,9 @@ func (w *World) maybeSwitchFormat() {
 	for range r.IntN(3) {
 		s := w.servers[r.IntN(len(w.servers))]
 		w.format.outdated[s] = true
-		w.sched.after(r.Int64N(w.params.faultyUs/2+1), func() { w.upgrade(s) })
+		w.sched.after(r.Int64N(w.params.faultyUs/2+1), func() { w.restartIfOutdated(s) })
 	}
-	w.sched.after(r.Int64N(w.params.faultyUs/3+1), w.requestFormatUpgrade)
+	w.sched.after(r.Int64N(w.params.faultyUs/3+1), w.keepRequestingFormat3)
 
 	c := w.newConnectingClient(len(w.clients)+len(w.others), clientAddress)
 	c.timeoutMs = patientTimeoutMs
@@ -41,32 +41,32 @@ func (w *World) maybeSwitchFormat() {
 	w.others = append(w.others, c)
 }
 
-func (w *World) upgrade(s *server) {
+func (w *World) restartIfOutdated(s *server) {
 	if w.format.outdated[s] {
 		delete(w.format.outdated, s)
-		w.kill(s, w.format.random)
+		w.killAndRestart(s, w.format.random)
 	}
 }
 
-// requestFormatUpgrade asks a random server for format 3, and repeats that until the format is on. Sometimes it changes the
+// keepRequestingFormat3 asks a random server for format 3, and repeats that until the format is on. Sometimes it changes the
 // members at the same time, or cuts the leader's power while the record is in flight.
-func (w *World) requestFormatUpgrade() {
+func (w *World) keepRequestingFormat3() {
 	r := w.format.random
 	if !w.faulty || w.check.hasFormat3(w.check.committed.zxid) {
 		return
 	}
-	w.sched.after(r.Int64N(1_000_000), w.requestFormatUpgrade)
+	w.sched.after(r.Int64N(1_000_000), w.keepRequestingFormat3)
 	s := w.servers[r.IntN(len(w.servers))]
 	if !s.serving() {
 		return
 	}
 	switch r.IntN(8) {
 	case 0:
-		w.reconfigure(s, r)
+		w.requestRandomReconfig(s, r)
 	case 1:
 		w.sched.after(r.Int64N(5_000), func() {
 			if w.faulty {
-				w.withLeader(func(leader *server) { w.crash(leader, r) })
+				w.withLeader(func(leader *server) { w.crashAndRestart(leader, r) })
 			}
 		})
 	}
@@ -101,7 +101,7 @@ func (ch *checker) checkFormatOfRecord(leader *server, r record.Record, txn *tre
 		if s != leader && w.network.twins == nil && leader.core().Configuration().Member(s.id) != nil {
 			w.fail("server %d turns format 3 on in %s, although member %d cannot read it", leader.id, r.Zxid, s.id)
 		}
-		w.sched.after(0, func() { w.upgrade(s) })
+		w.sched.after(0, func() { w.restartIfOutdated(s) })
 	}
 }
 

@@ -290,7 +290,7 @@ func (h *holders) endFaults(r *rand.Rand) bool {
 		s.resume()
 		s.power, s.failSyncs = powerCut{}, false
 	}
-	return !w.failed() && w.awaitServingWith(w.servers, r, h.run)
+	return !w.failed() && w.repairUntilServingWith(w.servers, r, h.run)
 }
 
 // requireNextTerm checks that the faults have left nothing behind that blocks the recipe.

@@ -102,9 +102,9 @@ func forceRole(core *zab.Core, self, leader zxid.ServerID) {
 	}
 }
 
-// requireTransparentFailover changes the leader of a healthy cluster and resets its links, while there are no faults. No
+// scheduleTransparentFailovers changes the leader of a healthy cluster and resets its links, while there are no faults. No
 // client may lose its connection, or wait long for a reply.
-func (w *World) requireTransparentFailover(r *rand.Rand) {
+func (w *World) scheduleTransparentFailovers(r *rand.Rand) {
 	if w.mode == Liveness {
 		return
 	}
@@ -132,9 +132,9 @@ func (s *server) mustKeepClients() bool {
 // admittedByEveryLeader reports whether every leader must let this server follow. A server that is not a member and has
 // used no token may follow only a leader whose node table lists it (rule one-token-one-server).
 func (s *server) admittedByEveryLeader() bool {
-	cfg := s.w.newestMembers()
+	cfg := s.w.newestCommittedConfig()
 	if cfg == nil || !s.up || cfg.Member(s.id) != nil ||
-		roster.PermissionOf(s.state.Current().Tree, zab.Incarnation(s.identity()), nil, s.WallMs()) == roster.LetIn {
+		roster.JoinPermissionOf(s.state.Current().Tree, zab.Incarnation(s.dataDirIncarnation()), nil, s.WallMs()) == roster.LetIn {
 		return true
 	}
 	return !slices.ContainsFunc(cfg.Members, func(m zab.Member) bool { return s.w.servers[m.ID-1].table.row(s.id) == nil })

@@ -26,7 +26,7 @@ func busyCluster(t *testing.T, seed uint64, servers int, timeoutMs int32, change
 	for i, c := range w.clients {
 		c.timeoutMs, c.home = timeoutMs, w.servers[i]
 	}
-	w.awaitServing(w.servers, w.randomStream(8))
+	w.repairUntilServing(w.servers, w.randomStream(8))
 	w.awaitReplies(t, w.clients)
 	w.faulty = true
 	return w
@@ -52,7 +52,7 @@ func TestChangeOfLeaderIsUnnoticed(t *testing.T) {
 		do     func(w *World, leader *server)
 		victim bool // the leader's own client may notice
 	}{
-		{"kill", func(w *World, s *server) { w.crash(s, w.randomStream(8)) }, true},
+		{"kill", func(w *World, s *server) { w.crashAndRestart(s, w.randomStream(8)) }, true},
 		{"isolation", (*World).isolate, false},
 		{"freeze", func(w *World, s *server) { s.pause(w.sched.now + 2_000_000) }, false},
 		{"hand-over", func(_ *World, s *server) { s.runInLoop(func(r *replica.Replica) { r.TransferLeadership(0) }) }, false},
@@ -181,11 +181,11 @@ func TestGuestWithoutATokenDisconnectsItsClients(t *testing.T) {
 	host, guest, observed := w.servers[0], w.servers[3], w.clients[3]
 	r := w.randomStream(8)
 	afterInvitations := func() { w.run(1_000_001 - w.sched.now%1_000_000) } // the next ones come in a second
-	w.restartWith(host, w.tableOf(w.servers), r)
-	w.awaitServing(w.servers, r)
+	w.restartWithTable(host, w.tableOf(w.servers), r)
+	w.repairUntilServing(w.servers, r)
 	w.handOver(t, host)
 	afterInvitations()
-	w.crash(guest, r)
+	w.crashAndRestart(guest, r)
 	w.replaceDirectory(guest)
 	guest.token = replica.Token{}
 	guest.start()
@@ -221,7 +221,7 @@ func TestRenewalWhileAnotherServerLeads(t *testing.T) {
 	for range 6 { // a client's writes do not reach the queue if a sync is before them
 		w.renewEpochWhileOtherLeads(w.follower(), nil)
 		w.run(500_000)
-		w.awaitServing(w.servers, w.randomStream(8))
+		w.repairUntilServing(w.servers, w.randomStream(8))
 		w.awaitReplies(t, w.clients)
 	}
 	if !strings.Contains(strings.Join(w.lines, "\n"), "another server has led in the meantime") {

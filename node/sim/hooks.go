@@ -21,9 +21,9 @@ import (
 func (s *server) Ready(rd *replica.Ready) {
 	s.w.check.checkPersistOps(s, rd.Persist)
 	for i := range rd.Events {
-		s.w.check.checkEvent(s, &rd.Events[i])
+		s.w.check.onCoreEvent(s, &rd.Events[i])
 	}
-	s.w.check.noteCommit(s)
+	s.w.check.checkIfCommitAdvanced(s)
 	s.w.check.interruptOnBarrier(s, rd.Send)
 	if len(rd.SendSnapshot) > 0 {
 		s.w.check.snapshotSentAt = s.w.sched.now
@@ -39,9 +39,9 @@ func (s *server) Applied(before zxid.Zxid) {
 	s.loop.busyUntil = max(s.loop.busyUntil, s.w.sched.now) + records*s.w.params.applyUs
 }
 
-func (s *server) Durable(seq uint64) { s.history.durableThrough(seq) }
+func (s *server) Durable(seq uint64) { s.history.markDurableThrough(seq) }
 
-func (s *server) Installed() { s.w.check.checkInstalled(s) }
+func (s *server) Installed() { s.w.check.checkInstalledSnapshot(s) }
 
 func (s *server) RoundEnded() { s.w.check.checkStep(s) }
 
@@ -49,13 +49,13 @@ func (s *server) RoundEnded() { s.w.check.checkStep(s) }
 // state as of its record (rule exact-snapshots).
 func (s *server) SnapshotWritten(z zxid.Zxid, digest uint64) {
 	ch := s.w.check
-	written, err := disk.ReadState(vfs.FS(s.fs), "/data/snap", fmt.Sprintf("snapshot.%016x", uint64(z)), tree.OneByOne)
+	written, err := disk.ReadSnapshotState(vfs.FS(s.fs), "/data/snap", fmt.Sprintf("snapshot.%016x", uint64(z)), tree.OneByOne)
 	keptMin := snapshotsKept
 	if s.w.params.smallDisks.watched {
 		keptMin = 1
 	}
 	switch {
-	case s.damaged, errors.Is(err, fs.ErrNotExist) && s.newerSnapshots(z) >= keptMin:
+	case s.damaged, errors.Is(err, fs.ErrNotExist) && s.countSnapshotsAfter(z) >= keptMin:
 	case !ch.contains(s.history.durable, entry{z, ch.chains[z]}):
 		ch.w.fail("server %d has a snapshot of %s, but its log lacks that record, and ends with %s (exact-snapshots)",
 			s.id, z, s.history.durable.last().zxid)
@@ -70,8 +70,8 @@ func (s *server) SnapshotWritten(z zxid.Zxid, digest uint64) {
 	}
 }
 
-// newerSnapshots returns how many snapshots the disk has that are newer than z.
-func (s *server) newerSnapshots(z zxid.Zxid) (n int) {
+// countSnapshotsAfter returns how many snapshots the disk has that are newer than z.
+func (s *server) countSnapshotsAfter(z zxid.Zxid) (n int) {
 	all, err := snapshot.List(s.fs, "/data/snap")
 	if err != nil {
 		s.w.fail("server %d: list of snapshots: %v", s.id, err)
@@ -99,19 +99,19 @@ func (h recordingClients) SweepTimeouts(every time.Duration) []uint64 {
 			h.s.w.check.noteSessionActive(id)
 		}
 	}
-	h.s.w.check.checkLeases(h.s)
-	h.s.w.check.checkAllReported(h.s)
+	h.s.w.check.checkLeaseStartsNotTooLate(h.s)
+	h.s.w.check.checkActiveSessionsReported(h.s)
 	h.s.w.check.checkPausedAreReported(h.s)
 	return sessions
 }
 
 func (h recordingClients) DisconnectExpiringLeases(interval time.Duration) {
 	h.Service.DisconnectExpiringLeases(interval)
-	h.s.w.check.checkLeases(h.s)
+	h.s.w.check.checkLeaseStartsNotTooLate(h.s)
 }
 
 func (h recordingClients) SessionMoved(session uint64, owner zxid.ServerID, number uint64) {
-	h.s.w.check.noteAttach(h.s, session, request{owner, tree.RequestConnection(number)})
+	h.s.w.check.noteSidecarAttach(h.s, session, request{owner, tree.RequestConnection(number)})
 	h.s.w.check.reportedAt[session] = h.s.w.sched.now
 	h.Service.SessionMoved(session, owner, number)
 }
@@ -128,13 +128,13 @@ func (h recordingClients) OnWriteApplied(txn *tree.Transaction, res *tree.Result
 	if !h.s.isCopy {
 		h.s.w.changes.addTransaction(h.s.state.Current().Zxid, txn)
 	}
-	h.s.w.check.noteWrite(h.s, txn, res)
+	h.s.w.check.noteSidecarWrite(h.s, txn, res)
 	h.Service.OnWriteApplied(txn, res)
 }
 
-// checkExpired checks that a leader does not expire a session that was reported as alive a moment ago,
+// checkExpiredSessionWasSilent checks that a leader does not expire a session that was reported as alive a moment ago,
 // even if the leader itself was paused before.
-func (w *World) checkExpired(s *server, session uint64) {
+func (w *World) checkExpiredSessionWasSilent(s *server, session uint64) {
 	w.checkNoEarlyExpiry(s, session)
 	at, ok := s.touchedAt[session]
 	if !ok || !s.serving() {

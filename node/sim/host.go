@@ -46,7 +46,7 @@ func (s *server) Start(name string, w worker.Worker) (wake func()) {
 		s.loop.snapshotWriter = t
 	}
 	if name == "snapshot verifier" && s.w.params.smallDisks.verifyUs > 0 {
-		s.stallPurge(t)
+		s.stallVerifierAndCheckLog(t)
 	}
 	t.queue()
 	return t.wake

@@ -12,7 +12,7 @@ func newIdleWorld() *World {
 	w.build()
 	w.conditions = conditions{}
 	w.clients[0].user = idleWorkload{}
-	w.awaitServing(w.servers, w.randomStream(8))
+	w.repairUntilServing(w.servers, w.randomStream(8))
 	w.run(2_000_000)
 	return w
 }

@@ -35,8 +35,8 @@ func (ch *checker) noteHandshake(to *server, intro handshakeRecord) {
 // introductionUsMax exceeds the longest time for which a fault can keep a server from handling a new link.
 const introductionUsMax = 30_000_000
 
-// forgetHandshakes forgets the links that s has closed, or will never use as a leader.
-func (ch *checker) forgetHandshakes(s *server) {
+// pruneHandshakes forgets the links that s has closed, or will never use as a leader.
+func (ch *checker) pruneHandshakes(s *server) {
 	kept := ch.introductions[:0]
 	for _, intro := range ch.introductions {
 		switch {
@@ -55,7 +55,7 @@ func (ch *checker) forgetHandshakes(s *server) {
 // leaderSawTableHash reports whether a leader has reason to believe that the server with the data directory of member m uses the
 // node table with the given hash.
 func (ch *checker) leaderSawTableHash(leader *server, m *zab.Member, table uint64) bool {
-	if m.Incarnation == leader.identity() {
+	if m.Incarnation == leader.dataDirIncarnation() {
 		return slices.Contains(leader.tableHashes(), table)
 	}
 	return slices.ContainsFunc(ch.introductions, func(intro handshakeRecord) bool {

@@ -13,10 +13,10 @@ import (
 func (w *World) inviteNonMembers() {
 	for _, s := range w.servers {
 		inviter := w.servers[w.operatorRand.IntN(len(w.servers))]
-		if !s.up || s.upToDate() || !inviter.serving() || inviter.core().Configuration().Member(s.id) != nil {
+		if !s.up || s.isCoreServing() || !inviter.serving() || inviter.core().Configuration().Member(s.id) != nil {
 			continue
 		}
-		if roster.PermissionOf(inviter.state.Current().Tree, zab.Incarnation(s.identity()), s.joinProof(), inviter.WallMs()) != roster.Uninvited {
+		if roster.JoinPermissionOf(inviter.state.Current().Tree, zab.Incarnation(s.dataDirIncarnation()), s.joinProof(), inviter.WallMs()) != roster.Uninvited {
 			continue
 		}
 		if other := w.servers[w.operatorRand.IntN(len(w.servers))]; w.operatorRand.IntN(4) == 0 && other.token != (replica.Token{}) {
@@ -47,7 +47,7 @@ func (s *server) joinProof() []byte {
 	if s.token == (replica.Token{}) {
 		return nil
 	}
-	key := proofKey{s.token, zab.Incarnation(s.identity())}
+	key := proofKey{s.token, zab.Incarnation(s.dataDirIncarnation())}
 	if s.w.proofs[key] == nil {
 		s.w.proofs[key] = key.token.Proof(key.incarnation)
 	}

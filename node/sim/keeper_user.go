@@ -23,13 +23,13 @@ type clickHouseStep struct {
 
 func (k *clickHouseWorkload) begin() {
 	k.c.send(&call{kind: "flags", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		k.c.expect()(q, h, r)
+		k.c.expectOKOr()(q, h, r)
 		announced := bytes.Equal(r.Buffer(), wire.KeeperFlagsWithWrites())
 		if k.announced && !announced {
 			k.c.w.fail("client %d is no longer offered Keeper's writes (never-backwards)", k.c.n)
 		}
 		k.announced = announced
-	}}, wire.OpGetData, getBody(wire.PathKeeperFlags, false))
+	}}, wire.OpGetData, encodePathWatchRequest(wire.PathKeeperFlags, false))
 }
 
 func (k *clickHouseWorkload) next() {

@@ -29,7 +29,7 @@ func (w *World) runWithoutFaults() {
 	w.sessionHolder.user, w.sessionHolder.timeoutMs = idleWorkload{}, minSessionMs
 	w.others = []*client{bulk, w.sessionHolder}
 	r := w.randomStream(13)
-	if initial := w.servers[:w.params.servers]; w.awaitServing(initial, r) {
+	if initial := w.servers[:w.params.servers]; w.repairUntilServing(initial, r) {
 		w.requireProgress(initial)
 	}
 }
@@ -67,7 +67,7 @@ func (w *World) breakMinority(r *rand.Rand) []*server {
 	if w.reconfiguresUntil != 0 { // a change of the members may wait behind large writes, and need another quorum
 		w.run(max(0, w.reconfiguresUntil+5_000_000-w.sched.now))
 	}
-	if !w.awaitServing(w.servers, r) {
+	if !w.repairUntilServing(w.servers, r) {
 		return nil
 	}
 	order := slices.Clone(w.servers)
@@ -104,7 +104,7 @@ func (w *World) injectPermanentFault(s *server, r *rand.Rand) {
 		return
 	}
 	s.gone = true
-	w.crash(s, r)
+	w.crashAndRestart(s, r)
 }
 
 // ledByHealthy reports whether s follows a leader without a permanent fault. Outside mode Lasting, it always returns
@@ -134,7 +134,7 @@ func (b *bulkWriter) next() {
 	const transferUs = largeWeight * 8 / mbitMin
 	b.nextAt = w.sched.now + 3*count*transferUs
 	for range count {
-		c.createWith("/large", value, wire.FlagPersistent, &call{kind: "large write", onReply: c.expect(wire.ErrNodeExists)})
+		c.createWith("/large", value, wire.FlagPersistent, &call{kind: "large write", onReply: c.expectOKOr(wire.ErrNodeExists)})
 	}
 }
 

@@ -22,7 +22,7 @@ func distantCluster(t *testing.T, seed uint64, roundTripUs int64, priorities ...
 			w.conditions.oneWayUs[direction{a.id, b.id}] = roundTripUs / 2
 		}
 	}
-	w.awaitServing(w.servers, w.randomStream(8))
+	w.repairUntilServing(w.servers, w.randomStream(8))
 	w.run(2_000_000)
 	return w
 }
@@ -50,7 +50,7 @@ func TestFailoverAtADistance(t *testing.T) {
 		w := distantCluster(t, uint64(seed+4), roundTrip)
 		old := w.leader()
 		old.gone = true
-		w.crash(old, w.randomStream(8))
+		w.crashAndRestart(old, w.randomStream(8))
 		if took := w.await(t, "a new leader", func() bool { return w.leader() != nil }); took > 150_000+6*roundTrip {
 			report(t, Result{Err: fmt.Errorf("at a round trip of %d µs, failover takes %d µs", roundTrip, took), Trace: w.lines})
 		}
@@ -77,7 +77,7 @@ func TestPriority(t *testing.T) {
 		t.Fatalf("server %d leads after %d changes", w.check.leaderID, w.check.established-before)
 	}
 	for _, least := range []int64{20_000_000, 40_000_000} {
-		w.crash(w.servers[0], w.randomStream(8))
+		w.crashAndRestart(w.servers[0], w.randomStream(8))
 		w.await(t, "another server leads", func() bool { return !leads(1)() })
 		if took := w.await(t, "server 1 leads again", leads(1)); took < least {
 			t.Errorf("server 1 leads again after %d µs, want at least %d", took, least)

@@ -25,7 +25,7 @@ var topics = []topic{
 	{"/live", wire.WatchRecursive}, {"/queue", wire.WatchRecursive}, {"/note", wire.WatchRecursive},
 }
 
-func (t topic) has(kind wire.EventType, path string) bool {
+func (t topic) matchesEvent(kind wire.EventType, path string) bool {
 	if t.mode == wire.WatchPersistent {
 		return path == t.path
 	}
@@ -47,8 +47,8 @@ func (w *World) randomReplays() replays {
 	return replays{historyBytes: []int64{600, 3_000, 3_000, 100_000}[r.IntN(4)], byDefault: r.IntN(4) > 0}
 }
 
-// historyBytes returns the size of the server's history of watch events. An outsider keeps none.
-func (s *server) historyBytes() int64 {
+// watchHistoryBytes returns the size of the server's history of watch events. An outsider keeps none.
+func (s *server) watchHistoryBytes() int64 {
 	if s.outsider != 0 {
 		return 0
 	}
@@ -139,7 +139,7 @@ func (l *watchWorkload) askForEarlierEvents() {
 	since := l.c.lastZxid - 1
 	body := (&wire.SetWatches{RelativeZxid: int64(l.c.lastZxid), Recursive: wire.NewStrings("/")}).AppendPersistent(nil)
 	l.c.send(&call{kind: renewal, onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		l.c.expect()(q, h, r)
+		l.c.expectOKOr()(q, h, r)
 		if string(r.Rest()) == watchreplay.Complete {
 			l.c.w.fail("client %d is given the events after %s, but its session began later (replay-equals-live)", l.c.n, since)
 		}
@@ -149,9 +149,9 @@ func (l *watchWorkload) askForEarlierEvents() {
 
 func (l *watchWorkload) addWatch(s *stream) {
 	l.c.send(&call{kind: "listen", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		l.c.expect()(q, h, r)
+		l.c.expectOKOr()(q, h, r)
 		s.set = true
-		s.next = l.c.w.live.after(zxid.Zxid(h.Zxid))
+		s.next = l.c.w.live.firstIndexAfter(zxid.Zxid(h.Zxid))
 	}}, wire.OpAddWatch, (&wire.PathModeRequest{Path: []byte(s.path), Mode: int32(s.mode)}).Append(nil))
 }
 
@@ -160,7 +160,7 @@ func (l *watchWorkload) addWatch(s *stream) {
 func (l *watchWorkload) resendWatches() {
 	server := l.c.conn.s
 	l.historyWasShort = func() bool { return false }
-	l.noteServer(server)
+	l.trackShortReplaysOn(server)
 	l.appliedBefore = server.state.Applied()
 	l.since = l.c.lastZxid
 	if l.exactlyOnce {
@@ -169,7 +169,7 @@ func (l *watchWorkload) resendWatches() {
 	var packet []*stream
 	for i := range l.streams {
 		if s := &l.streams[i]; s.set {
-			s.renewing, s.resumed, s.next = true, true, l.c.w.live.after(l.since)
+			s.renewing, s.resumed, s.next = true, true, l.c.w.live.firstIndexAfter(l.since)
 			packet = append(packet, s)
 		}
 		if len(packet) > 0 && (!l.exactlyOnce || i == len(l.streams)-1) {
@@ -179,8 +179,8 @@ func (l *watchWorkload) resendWatches() {
 	}
 }
 
-// noteServer notes a server that may get the renewals of this connection.
-func (l *watchWorkload) noteServer(s *server) {
+// trackShortReplaysOn notes a server that may get the renewals of this connection.
+func (l *watchWorkload) trackShortReplaysOn(s *server) {
 	short, wasShort := &s.clients.Counters.ReplaysShort, l.historyWasShort
 	before := short.Load()
 	l.historyWasShort = func() bool { return short.Load() > before || wasShort() }
@@ -200,7 +200,7 @@ func (l *watchWorkload) sendSetWatches(streams []*stream) {
 		body = watchreplay.Append(body, int64(l.since))
 	}
 	l.c.send(&call{kind: renewal, onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		l.c.expect()(q, h, r)
+		l.c.expectOKOr()(q, h, r)
 		complete := string(r.Rest()) == watchreplay.Complete
 		for _, s := range streams {
 			l.onSetWatchesReply(s, complete)
@@ -240,7 +240,7 @@ func (l *watchWorkload) mayMissEvents(s *stream) bool {
 // nextExpectedEvent returns the next event of a stream that the listener may see, or nil.
 func (l *watchWorkload) nextExpectedEvent(s *stream) *tree.Event {
 	for list := l.c.w.live.list; s.next < len(list); s.next++ {
-		if ev := &list[s.next]; s.has(ev.Type, ev.Path) && ev.Readable(l.ids) {
+		if ev := &list[s.next]; s.matchesEvent(ev.Type, ev.Path) && ev.Readable(l.ids) {
 			return ev
 		}
 	}
@@ -257,7 +257,7 @@ func (l *watchWorkload) checkEventsThrough(s *stream, z zxid.Zxid) {
 		l.c.w.fail("client %d has got as far as %s, but lacks the event for %s in %s (replay-equals-live, events-before-zxids)",
 			l.c.n, z, ev.Path, zxid.Zxid(ev.Zxid))
 	}
-	s.next = l.c.w.live.after(z)
+	s.next = l.c.w.live.firstIndexAfter(z)
 }
 
 // checkReplyZxid checks the zxid of a reply.
@@ -278,7 +278,7 @@ func (l *watchWorkload) onWatchEvent(z zxid.Zxid, r *wire.Reader) {
 	var got wire.WatcherEvent
 	got.Decode(r)
 	for i := range l.streams {
-		if s := &l.streams[i]; s.set && s.has(got.Type, string(got.Path)) {
+		if s := &l.streams[i]; s.set && s.matchesEvent(got.Type, string(got.Path)) {
 			l.checkEvent(s, z, &got)
 			l.through = max(l.through, z-1)
 			return
@@ -322,7 +322,7 @@ func (l *watchWorkload) next() {
 	}
 	switch roll := l.c.w.clientRand.IntN(40); {
 	case roll == 0:
-		l.readCounter()
+		l.checkCounterMatchesEvents()
 	case roll < 3:
 		l.createAndDeleteInMulti()
 	case roll == 3:
@@ -330,10 +330,10 @@ func (l *watchWorkload) next() {
 	}
 }
 
-// readCounter checks that a listener with exactlyOnce has had one event for each version of the shared counter.
-func (l *watchWorkload) readCounter() {
+// checkCounterMatchesEvents checks that a listener with exactlyOnce has had one event for each version of the shared counter.
+func (l *watchWorkload) checkCounterMatchesEvents() {
 	l.c.send(&call{kind: "look at counter", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		l.c.expect(wire.ErrNoNode)(q, h, r)
+		l.c.expectOKOr(wire.ErrNoNode)(q, h, r)
 		if h.Err != wire.OK {
 			return
 		}
@@ -344,7 +344,7 @@ func (l *watchWorkload) readCounter() {
 			l.c.w.fail("client %d sees version %d of the counter, but its events say %d (replay-equals-live)", l.c.n, stat.Version, l.version)
 		}
 		l.version, l.versionKnown = stat.Version, l.exactlyOnce && l.streams[0].set
-	}}, wire.OpGetData, getBody("/shared", false))
+	}}, wire.OpGetData, encodePathWatchRequest("/shared", false))
 }
 
 // noteACLs are three ACLs, which admit everyone, only the listeners' address, and only some other address.
@@ -361,5 +361,5 @@ func (l *watchWorkload) createAndDeleteInMulti() {
 	remove := wire.PathVersionRequest{Path: path, Version: []int32{0, 0, 0, 1}[random.IntN(4)]}
 	body := create.Append(wire.AppendMultiOp(nil, wire.OpCreate))
 	body = remove.Append(wire.AppendMultiOp(body, wire.OpDelete))
-	l.c.send(&call{kind: "note", onReply: l.c.expect()}, wire.OpMulti, wire.AppendMultiEnd(body))
+	l.c.send(&call{kind: "note", onReply: l.c.expectOKOr()}, wire.OpMulti, wire.AppendMultiEnd(body))
 }

@@ -24,8 +24,8 @@ type liveEvents struct {
 // liveWatcher is the id of the watcher that fills liveEvents. No connection has this id.
 const liveWatcher tree.WatcherID = 1 << 59
 
-// started adds the watcher to a server that has replayed its log.
-func (l *liveEvents) started(watches *tree.WatchRegistry, applied zxid.Zxid) {
+// installWatcher adds the watcher to a server that has replayed its log.
+func (l *liveEvents) installWatcher(watches *tree.WatchRegistry, applied zxid.Zxid) {
 	watches.AddPersistent(liveWatcher, wire.WatchRecursive, []byte("/"))
 	for _, t := range topics {
 		watches.AddPersistent(liveWatcher, t.mode, []byte(t.path))
@@ -52,8 +52,8 @@ func (h recordingClients) WatchEvent(id tree.WatcherID, ev *tree.Event) {
 	}
 }
 
-// after returns the index of the first event after record z.
-func (l *liveEvents) after(z zxid.Zxid) int {
+// firstIndexAfter returns the index of the first event after record z.
+func (l *liveEvents) firstIndexAfter(z zxid.Zxid) int {
 	return sort.Search(len(l.list), func(i int) bool { return zxid.Zxid(l.list[i].Zxid) > z })
 }
 

@@ -47,7 +47,7 @@ func (w *World) runLongFault(kind int, r *rand.Rand, run func(us int64)) {
 	w.network.dead = [portCount]bool{}
 	w.endFaults()
 	w.healedAt = w.sched.now
-	lacksLeader := func(s *server) bool { return !s.upToDate() }
+	lacksLeader := func(s *server) bool { return !s.isCoreServing() }
 	for run(1_000_000); w.err == nil && slices.ContainsFunc(w.servers, lacksLeader); run(100_000) {
 		if w.sched.now-w.healedAt > repairUsMax {
 			w.fail("server %d has no leader %d s after the repair of a long fault: %s (failed-leader-waits)",

@@ -16,7 +16,7 @@ func TestLeaderSoonAfterALongFault(t *testing.T) {
 				p := &w.params
 				p.servers, p.spares, p.clients, p.migrates, p.editsTables = 3+2*int(seed%2), 0, 0, false, false
 				w.build()
-				if r := w.randomStream(8); w.awaitServing(w.servers, r) {
+				if r := w.randomStream(8); w.repairUntilServing(w.servers, r) {
 					w.runLongFault(kind, r, w.run)
 				}
 				report(t, Result{Err: w.err, Trace: w.lines})

@@ -34,7 +34,7 @@ func (w *World) loseFiles(s *server, r *rand.Rand) {
 		}
 	}
 	if r.IntN(2) == 0 {
-		s.later(r.Int64N(200_000), func() { w.stopCleanly(s, r) })
+		s.later(r.Int64N(200_000), func() { w.restartCleanly(s, r) })
 	}
 }
 
@@ -89,16 +89,16 @@ func (s *server) lostLogEnd() bool {
 	return s.fileDamage.logEnd != "" && s.newestSegment() <= s.fileDamage.logEnd
 }
 
-// stopCleanly ends a server as package node does after its workers have ended, and starts it again.
-func (w *World) stopCleanly(s *server, r *rand.Rand) {
+// restartCleanly ends a server as package node does after its workers have ended, and starts it again.
+func (w *World) restartCleanly(s *server, r *rand.Rand) {
 	if s.power.armed || s.failSyncs || s.descriptors > 0 || s.mayBeSnapshotting() {
-		w.kill(s, r)
+		w.killAndRestart(s, r)
 		return
 	}
 	w.trace("server %d stops", s.id)
 	wasOnlyDamage := s.fileDamage.singleFileLoss && s.fileDamage.run == s.run
 	s.stop()
-	needsSnapshot, err := s.disk.PrepareStop()
+	needsSnapshot, err := s.disk.RepairBeforeStop()
 	saved := true
 	if needsSnapshot || r.IntN(2) == 0 {
 		var saveErr error
@@ -110,14 +110,14 @@ func (w *World) stopCleanly(s *server, r *rand.Rand) {
 	if err == nil && saved && s.state.Applied() == s.disk.LastZxid() && wasOnlyDamage {
 		w.check.checkRestartableAfterPowerCut(s, "has stopped without an error")
 	}
-	s.fs.Kill()
+	s.fs.SimulateProcessDeath()
 	w.network.onCrash(s)
 	w.restartLater(s, r.Int64N(1_000_000))
 }
 
-// checkRepaired waits until a server has noticed a lost file and then reports no more damage. At that point it checks
+// checkLostFileRestored waits until a server has noticed a lost file and then reports no more damage. At that point it checks
 // that the server could restart.
-func (ch *checker) checkRepaired(s *server) {
+func (ch *checker) checkLostFileRestored(s *server) {
 	if !s.fileDamage.singleFileLoss || s.fileDamage.run != s.run {
 		return
 	}
@@ -132,10 +132,10 @@ func (ch *checker) checkRepaired(s *server) {
 // from it, and it must hold everything that was durable.
 func (ch *checker) checkRestartableAfterPowerCut(s *server, what string) {
 	o := s.diskOptions()
-	o.FS = s.fs.Crash(ch.w.randomStream(uint64(ch.w.sched.now)))
+	o.FS = s.fs.CloneAfterPowerCut(ch.w.randomStream(uint64(ch.w.sched.now)))
 	d, _, rec, _, err := disk.Open(o)
 	s.fileDamage.singleFileLoss, s.fileDamage.noticed = false, false
-	if vfs.IsExhausted(err) {
+	if vfs.IsOutOfResources(err) {
 		return
 	}
 	if err != nil {

@@ -11,9 +11,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// reconfigure asks a server to change the membership at random: some servers leave, some join as
+// requestRandomReconfig asks a server to change the membership at random: some servers leave, some join as
 // voters or observers. The cluster may refuse.
-func (w *World) reconfigure(s *server, r *rand.Rand) {
+func (w *World) requestRandomReconfig(s *server, r *rand.Rand) {
 	if !s.up || !s.serving() || w.params.spares == 0 || slices.ContainsFunc(w.servers,
 		func(o *server) bool { return o.damaged }) {
 		return // operators do not remove voters while a disk waits for its replacement

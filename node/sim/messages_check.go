@@ -6,9 +6,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// checkSend checks a message against the sender's disk: a server must not claim that a record or a
+// checkClaimsAreDurable checks a message against the sender's disk: a server must not claim that a record or a
 // promise is durable before it is (rule durable-before-heard).
-func (ch *checker) checkSend(s *server, l *simLink, m *zab.Message) {
+func (ch *checker) checkClaimsAreDurable(s *server, l *simLink, m *zab.Message) {
 	h := &s.history
 	switch m.Kind {
 	case zab.Acknowledge:
@@ -35,15 +35,15 @@ func (ch *checker) checkSend(s *server, l *simLink, m *zab.Message) {
 			ch.w.fail("server %d offers epoch %d; its disk says epoch %d promised to server %d (durable-before-heard)",
 				s.id, m.Epoch, h.accepted, h.promised)
 		}
-		ch.checkPromise(s, m.Epoch, s.identity())
+		ch.checkPromise(s, m.Epoch, s.dataDirIncarnation())
 	case zab.Proposal:
-		l.noteProposed(s, m)
+		l.checkAndTrackProposal(s, m)
 	default:
 	}
 }
 
-// noteProposed adds records to those in flight on a link.
-func (l *simLink) noteProposed(from *server, m *zab.Message) {
+// checkAndTrackProposal adds records to those in flight on a link.
+func (l *simLink) checkAndTrackProposal(from *server, m *zab.Message) {
 	for _, run := range m.Runs {
 		recs, err := record.DecodeAll(run, nil)
 		if err != nil {
@@ -91,9 +91,9 @@ func (l *simLink) noteAcknowledged(to *server, z zxid.Zxid) {
 	l.inFlight = l.inFlight[n:]
 }
 
-// checkInFlight checks how much a leader has in flight (rule bounded-window) and that at most one
+// checkWindowAndConfigLimits checks how much a leader has in flight (rule bounded-window) and that at most one
 // configuration is pending (rule one-change-at-a-time).
-func (ch *checker) checkInFlight(s *server) {
+func (ch *checker) checkWindowAndConfigLimits(s *server) {
 	core := s.core()
 	if len(s.inForce) > 2 {
 		ch.w.fail("server %d has %d configurations in force (one-change-at-a-time)", s.id, len(s.inForce))
@@ -121,7 +121,7 @@ func (ch *checker) checkEphemerals() {
 		for session := range t.SessionsAfter(0) {
 			for _, p := range t.Ephemerals(session.ID) {
 				owned++
-				if _, _, found := s.get(p); !found {
+				if _, _, found := s.readZnode(p); !found {
 					ch.w.fail("server %d: session %x owns %s, which does not exist (ephemerals-end-with-their-session)",
 						s.id, session.ID, p)
 				}

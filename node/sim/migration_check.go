@@ -12,8 +12,8 @@ type inactivePeriod struct {
 	ended    int64 // when the first server learned that the period had ended; 0 before that
 }
 
-// trackActiveCluster follows whether the cluster is in charge of its tree, according to the server with the newest state.
-func (ch *checker) trackActiveCluster(s *server) {
+// trackInactivePeriods follows whether the cluster is in charge of its tree, according to the server with the newest state.
+func (ch *checker) trackInactivePeriods(s *server) {
 	st := s.state.Current()
 	if st.Zxid <= ch.newestState {
 		return
@@ -48,9 +48,9 @@ func (ch *checker) checkWriteWhileActive(c *client, z zxid.Zxid) {
 	}
 }
 
-// checkExpiry checks that clients' sessions do not expire while another cluster is in charge, nor within their timeout
+// checkNoExpiryInMigration checks that clients' sessions do not expire while another cluster is in charge, nor within their timeout
 // after that, because the clients could not connect in that time.
-func (ch *checker) checkExpiry(s *server, session uint64) {
+func (ch *checker) checkNoExpiryInMigration(s *server, session uint64) {
 	n := len(ch.inactivePeriods)
 	if n == 0 || ch.inactivePeriods[n-1].copying && session>>56 != originalServer {
 		return // while the cluster is a copy, its own sessions are those of operators

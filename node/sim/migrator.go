@@ -61,7 +61,7 @@ func (m *migrator) next() {
 	case m.status.Phase == wire.MirrorFollowing && m.status.Zxid == m.from.last:
 		req.Step, req.Zxid, m.finishing = wire.MirrorFinish, m.status.Zxid, true
 	case m.status.Phase == wire.MirrorFollowing:
-		req.Step, req.Entries = wire.MirrorTransactions, m.transactions()
+		req.Step, req.Entries = wire.MirrorTransactions, m.nextTransactionBatch()
 	case m.status.Phase == wire.MirrorHandedOver && !m.killed && random.IntN(10) == 0:
 		req.Step, req.Zxid = wire.MirrorFinish, m.status.Zxid
 	}
@@ -81,8 +81,8 @@ func (m *migrator) nextInitialCopyRequest() wire.MirrorRequest {
 	return next
 }
 
-// transactions returns the next transactions of the original. Sometimes it repeats some that the copy has.
-func (m *migrator) transactions() (batch []byte) {
+// nextTransactionBatch returns the next transactions of the original. Sometimes it repeats some that the copy has.
+func (m *migrator) nextTransactionBatch() (batch []byte) {
 	next := 0
 	for next < len(m.from.log) && m.from.log[next].zxid <= m.status.Zxid {
 		next++

@@ -31,8 +31,8 @@ type learnedHostError struct{ host string }
 
 func (e *learnedHostError) Error() string { return "other servers know this one as " + e.host }
 
-// findOwnHost implements engine.Options.TableDiffers as package server does for a row with anyHost.
-func (s *server) findOwnHost(_ zxid.ServerID, text string) error {
+// learnOwnHostFromTable implements engine.Options.TableDiffers as package server does for a row with anyHost.
+func (s *server) learnOwnHostFromTable(_ zxid.ServerID, text string) error {
 	if s.row().Host != anyHost {
 		return nil
 	}
@@ -46,15 +46,15 @@ func (s *server) findOwnHost(_ zxid.ServerID, text string) error {
 
 // restartAs restarts a server with the host that it has learned.
 func (s *server) restartAs(host string) {
-	s.w.shutDown(s)
+	s.w.killWithoutRestart(s)
 	s.table = s.table.withHost(s.id, host)
 	s.start()
 }
 
-// shutDown ends a process, and does not start it again.
-func (w *World) shutDown(s *server) {
+// killWithoutRestart ends a process, and does not start it again.
+func (w *World) killWithoutRestart(s *server) {
 	s.stop()
-	s.fs.Kill()
+	s.fs.SimulateProcessDeath()
 	w.network.onCrash(s)
 }
 
@@ -64,7 +64,7 @@ func (w *World) maybeMoveServer(r *rand.Rand) {
 	if w.err != nil || w.params.rewritesTables || r.IntN(2) == 0 {
 		return
 	}
-	members := w.newestMembers().Members
+	members := w.newestCommittedConfig().Members
 	if len(members) > 1 {
 		moved := w.servers[members[r.IntN(len(members))].ID-1]
 		w.moveServer(moved, r.IntN(2) == 0, r)
@@ -75,7 +75,7 @@ func (w *World) maybeMoveServer(r *rand.Rand) {
 // before the other servers restart. After they have restarted, the list of members must show its new address.
 func (w *World) moveServer(moved *server, hasAnyHost bool, r *rand.Rand) {
 	w.trace("server %d moves", moved.id)
-	w.shutDown(moved)
+	w.killWithoutRestart(moved)
 	w.lostAddress = moved.row().ElectionAddress()
 	edited := moved.table.withHost(moved.id, moved.row().Host+"-moved")
 	for _, m := range edited {
@@ -86,16 +86,16 @@ func (w *World) moveServer(moved *server, hasAnyHost bool, r *rand.Rand) {
 	}
 	w.run(1_100_000) // wait for the servers' cached node tables to expire, which takes a second
 	moved.start()
-	if !w.awaitServing([]*server{moved}, r) {
+	if !w.repairUntilServing([]*server{moved}, r) {
 		return
 	}
 	for _, m := range edited {
 		if m.ID != moved.id {
-			w.restartWith(w.servers[m.ID-1], edited, r)
+			w.restartWithTable(w.servers[m.ID-1], edited, r)
 		}
 	}
 	for range recoverySecondsMax {
-		if !w.awaitServing(w.servers, r) || sameMembers(w.newestMembers().Members, edited) {
+		if !w.repairUntilServing(w.servers, r) || sameMembers(w.newestCommittedConfig().Members, edited) {
 			return
 		}
 	}

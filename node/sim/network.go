@@ -143,7 +143,7 @@ func (n *network) deliver(s *server, id zab.LinkID, how messageOrder, size int64
 	if to == l.b {
 		lastPing = &l.pingToB
 	}
-	at := n.transmit(s, l, size) + n.delay(s, to)
+	at := n.reserveBandwidth(s, l, size) + n.delay(s, to)
 	switch how {
 	case inOrder:
 		at = max(at, *last+1, n.queued[direction{s.id, to.id}])
@@ -176,8 +176,8 @@ func (n *network) closeLate(id zab.LinkID, lateA, lateB int64) {
 		l.closed = true
 	}
 	l.blackholed = true
-	n.notifyEnd(l, l.a, l.aRun, lateA)
-	n.notifyEnd(l, l.b, l.bRun, lateB)
+	n.scheduleLinkDown(l, l.a, l.aRun, lateA)
+	n.scheduleLinkDown(l, l.b, l.bRun, lateB)
 }
 
 // closeGracefully ends a connection that s has closed. The other end normally still gets what was sent before. While faults
@@ -192,10 +192,10 @@ func (n *network) closeGracefully(s *server, id zab.LinkID) {
 	l.blackholed = true
 	to, run, last := l.other(s)
 	s.later(50+n.w.netRand.Int64N(n.delayMax), func() { s.engine.LinkDown(id, errBroken) })
-	n.notifyEnd(l, to, run, max(0, *last-n.w.sched.now))
+	n.scheduleLinkDown(l, to, run, max(0, *last-n.w.sched.now))
 }
 
-func (n *network) notifyEnd(l *simLink, s *server, run uint64, late int64) {
+func (n *network) scheduleLinkDown(l *simLink, s *server, run uint64, late int64) {
 	n.w.sched.after(50+n.w.netRand.Int64N(n.delayMax)+late, func() {
 		l.closed = true
 		if s.up && s.run == run {

@@ -17,7 +17,7 @@ func TestSyncAtAnObserverWaitsForItsRecords(t *testing.T) {
 	p.snapshotEvery, p.counterLimit, p.thinkUs, p.burst, p.pipeline, p.readUs = 1<<20, 1<<31, 1_000, 1, 50, 0
 	p.slowKind, p.disconnectEvery, p.longLogBytes, p.oneWayUs = "", 1<<30, 0, 1_500
 	w.build()
-	require.True(t, w.awaitServing(w.servers, w.randomStream(8)))
+	require.True(t, w.repairUntilServing(w.servers, w.randomStream(8)))
 	observer := w.servers[3]
 	require.False(t, observer.core().Voter())
 

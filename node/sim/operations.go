@@ -68,14 +68,14 @@ func (m *clientModel) forgetSession() {
 	m.createdPaths = min(m.createdPaths, sharedPaths)
 }
 
-func (c *client) path() string { return fmt.Sprintf("/client-%d-%d", c.n, c.sessions) }
+func (c *client) ownZnodePath() string { return fmt.Sprintf("/client-%d-%d", c.n, c.sessions) }
 
 // sharedPaths is how many of the initial paths are the same for all clients.
 const sharedPaths = 7
 
-// paths returns the paths that every client creates before anything else.
-func (c *client) paths() []string {
-	return []string{"/shared", "/queue", "/live", "/locks", "/bank-a", "/bank-b", "/large", c.path()}
+// initialPaths returns the paths that every client creates before anything else.
+func (c *client) initialPaths() []string {
+	return []string{"/shared", "/queue", "/live", "/locks", "/bank-a", "/bank-b", "/large", c.ownZnodePath()}
 }
 
 var openACL = wire.NewACLs(wire.WorldAnyone(31))
@@ -85,9 +85,9 @@ var openACL = wire.NewACLs(wire.WorldAnyone(31))
 func (c *client) begin() {
 	c.renewWatches()
 	if c.w.migrator != nil && uint64(c.session) == sourceSessionID(c.n) {
-		c.send(&call{kind: "look at ephemeral", onReply: c.expect()}, wire.OpGetData, getBody(ephemeralOf(c.n), false))
+		c.send(&call{kind: "look at ephemeral", onReply: c.expectOKOr()}, wire.OpGetData, encodePathWatchRequest(ephemeralOf(c.n), false))
 	}
-	if c.createdPaths == len(c.paths()) {
+	if c.createdPaths == len(c.initialPaths()) {
 		c.send(&call{kind: "sync"}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
 		c.readOwnZnode(false)
 		if c.attempt%2 == 1 {
@@ -100,14 +100,14 @@ func (c *client) begin() {
 func (c *client) watchCounter() {
 	body := (&wire.PathModeRequest{Path: []byte("/shared"), Mode: int32(wire.WatchPersistent)}).Append(nil)
 	c.send(&call{kind: "follow", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		c.expect()(q, h, r)
+		c.expectOKOr()(q, h, r)
 		c.counterWatch.set = true
 	}}, wire.OpAddWatch, body)
 }
 
-// checkSharedWatch checks that a persistent watch has reported each change of the counter exactly once, and has done so
+// checkCounterWatchVersion checks that a persistent watch has reported each change of the counter exactly once, and has done so
 // before the client reads the changed counter.
-func (c *client) checkSharedWatch(version int32) {
+func (c *client) checkCounterWatchVersion(version int32) {
 	f := &c.counterWatch
 	if f.known && f.version != version {
 		c.w.fail("client %d sees version %d of the counter, but its events say %d (clients-see-every-change)", c.n, version, f.version)
@@ -119,7 +119,7 @@ func (c *client) checkSharedWatch(version int32) {
 func (c *client) next() {
 	switch roll := c.w.clientRand.IntN(100); {
 	case c.closing:
-	case c.createdPaths < len(c.paths()):
+	case c.createdPaths < len(c.initialPaths()):
 		if len(c.calls) == 0 {
 			c.createInitialPath()
 		}
@@ -131,11 +131,11 @@ func (c *client) next() {
 		c.create("/queue/n-", wire.FlagPersistentSequential, &call{kind: "sequence", onReply: c.onSequenceReply})
 	case roll < 41:
 		c.create(fmt.Sprintf("/live/%d-%x", c.n, uint64(c.session)), wire.FlagEphemeral,
-			&call{kind: "ephemeral", onReply: c.expect(wire.ErrNodeExists)})
+			&call{kind: "ephemeral", onReply: c.expectOKOr(wire.ErrNodeExists)})
 	case roll < 50:
 		c.transferBetweenAccounts()
 	case roll < 56:
-		c.useLock()
+		c.doNextLockStep()
 	case roll < 57:
 		c.closing = true
 		c.send(&call{kind: "close", onReply: c.onCloseReply}, wire.OpCloseSession, nil)
@@ -154,7 +154,7 @@ func (c *client) next() {
 	}
 }
 
-func getBody(path string, watch bool) []byte {
+func encodePathWatchRequest(path string, watch bool) []byte {
 	return (&wire.PathWatchRequest{Path: []byte(path), Watch: watch}).Append(nil)
 }
 
@@ -183,8 +183,8 @@ func (c *client) checkWriteOrder(q *call, h wire.ReplyHeader) {
 	c.w.check.checkWriteWhileActive(c, z)
 }
 
-// expect returns a handler that accepts success and the given errors.
-func (c *client) expect(codes ...wire.ErrorCode) func(*call, wire.ReplyHeader, *wire.Reader) {
+// expectOKOr returns a handler that accepts success and the given errors.
+func (c *client) expectOKOr(codes ...wire.ErrorCode) func(*call, wire.ReplyHeader, *wire.Reader) {
 	return func(q *call, h wire.ReplyHeader, _ *wire.Reader) {
 		if h.Err != wire.OK && !slices.Contains(codes, h.Err) {
 			c.w.fail("client %d: %s returned %v", c.n, q.kind, h.Err)
@@ -193,31 +193,31 @@ func (c *client) expect(codes ...wire.ErrorCode) func(*call, wire.ReplyHeader, *
 }
 
 func (c *client) createInitialPath() {
-	path, data := c.paths()[c.createdPaths], []byte("0")
+	path, data := c.initialPaths()[c.createdPaths], []byte("0")
 	if path == "/large" {
 		data = make([]byte, 1000)
 	}
 	c.createWith(path, data, wire.FlagPersistent, &call{kind: "make",
 		onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-			c.expect(wire.ErrNodeExists)(q, h, r)
+			c.expectOKOr(wire.ErrNodeExists)(q, h, r)
 			c.createdPaths++
-			if c.createdPaths == len(c.paths()) {
+			if c.createdPaths == len(c.initialPaths()) {
 				c.begin()
 			}
 		}})
 }
 
 func (c *client) onSetReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
-	c.expect()(q, h, r)
+	c.expectOKOr()(q, h, r)
 	c.checkWriteOrder(q, h)
 	c.own, c.acked = q.value, q.value
 }
 
 // readOwnZnode compares the client's own znode with what the client wrote.
 func (c *client) readOwnZnode(watched bool) {
-	path := c.path()
+	path := c.ownZnodePath()
 	c.send(&call{kind: "read", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		c.expect()(q, h, r)
+		c.expectOKOr()(q, h, r)
 		var stat wire.Stat
 		got, _ := strconv.Atoi(string(r.Buffer()))
 		stat.Decode(r)
@@ -231,9 +231,9 @@ func (c *client) readOwnZnode(watched bool) {
 		}
 		c.own, c.ownKnown = got, true
 		if watched {
-			c.watch(watch{path: path, since: zxid.Zxid(h.Zxid)})
+			c.rememberWatch(watch{path: path, since: zxid.Zxid(h.Zxid)})
 		}
-	}}, wire.OpGetData, getBody(path, watched))
+	}}, wire.OpGetData, encodePathWatchRequest(path, watched))
 }
 
 // sendOversizedRequest ends a burst of reads and a write with a request that is too long. So the server begins to close the connection while it
@@ -251,33 +251,33 @@ func (c *client) sendOversizedRequest() {
 
 func (c *client) setOwnZnode() {
 	c.tried++
-	c.set(c.path(), strconv.Itoa(c.tried), -1, &call{kind: "set", value: c.tried, onReply: c.onSetReply})
+	c.set(c.ownZnodePath(), strconv.Itoa(c.tried), -1, &call{kind: "set", value: c.tried, onReply: c.onSetReply})
 }
 
 func (c *client) readLarge() {
 	for range c.w.clientRand.IntN(8) {
-		c.send(&call{kind: "large read", onReply: c.expect()}, wire.OpGetData, getBody("/large", false))
+		c.send(&call{kind: "large read", onReply: c.expectOKOr()}, wire.OpGetData, encodePathWatchRequest("/large", false))
 	}
 }
 
 // incrementCounter reads the shared counter and increments it, unless another client changes it first.
 func (c *client) incrementCounter() {
 	c.send(&call{kind: "look at counter", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		c.expect()(q, h, r)
+		c.expectOKOr()(q, h, r)
 		if c.closing || c.conn == nil {
 			return
 		}
 		var stat wire.Stat
 		r.Buffer()
 		stat.Decode(r)
-		c.checkSharedWatch(stat.Version)
+		c.checkCounterWatchVersion(stat.Version)
 		c.casTried++
 		c.set("/shared", "x", stat.Version, &call{kind: "increment", onReply: c.onIncrementReply})
-	}}, wire.OpGetData, getBody("/shared", false))
+	}}, wire.OpGetData, encodePathWatchRequest("/shared", false))
 }
 
 func (c *client) onIncrementReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
-	c.expect(wire.ErrBadVersion)(q, h, r)
+	c.expectOKOr(wire.ErrBadVersion)(q, h, r)
 	c.checkWriteOrder(q, h)
 	if h.Err != wire.OK {
 		c.casTried--
@@ -290,7 +290,7 @@ func (c *client) onIncrementReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 }
 
 func (c *client) onSequenceReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
-	c.expect()(q, h, r)
+	c.expectOKOr()(q, h, r)
 	c.checkWriteOrder(q, h)
 	name := string(r.Buffer())
 	if name <= c.lastName {
@@ -298,13 +298,13 @@ func (c *client) onSequenceReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	}
 	c.lastName = name
 	if c.conn != nil && !c.closing && c.w.clientRand.IntN(10) > 0 { // keep the tree small, so that snapshots are quick
-		c.send(&call{kind: "delete", onReply: c.expect()}, wire.OpDelete,
+		c.send(&call{kind: "delete", onReply: c.expectOKOr()}, wire.OpDelete,
 			(&wire.PathVersionRequest{Path: []byte(name), Version: -1}).Append(nil))
 	}
 }
 
 func (c *client) onCloseReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
-	c.expect()(q, h, r)
+	c.expectOKOr()(q, h, r)
 	c.session = 0
 	c.forgetSession()
 }
@@ -312,15 +312,15 @@ func (c *client) onCloseReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
 // checkAccountsSumToZero reads both accounts atomically: their sum must always be 0.
 func (c *client) checkAccountsSumToZero() {
 	c.send(&call{kind: "accounts", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		c.expect()(q, h, r)
+		c.expectOKOr()(q, h, r)
 		sum := 0
-		for _, v := range c.accounts(r) {
+		for _, v := range c.decodeAccounts(r) {
 			sum += v.balance
 		}
 		if sum != 0 {
 			c.w.fail("client %d: the accounts add up to %d, want 0", c.n, sum)
 		}
-	}}, wire.OpMultiRead, bankBody())
+	}}, wire.OpMultiRead, encodeAccountsMultiRead())
 }
 
 type account struct {
@@ -328,15 +328,15 @@ type account struct {
 	version int32
 }
 
-func bankBody() []byte {
+func encodeAccountsMultiRead() []byte {
 	var b []byte
 	for _, path := range []string{"/bank-a", "/bank-b"} {
-		b = append(wire.AppendMultiOp(b, wire.OpGetData), getBody(path, false)...)
+		b = append(wire.AppendMultiOp(b, wire.OpGetData), encodePathWatchRequest(path, false)...)
 	}
 	return wire.AppendMultiEnd(b)
 }
 
-func (c *client) accounts(r *wire.Reader) (list []account) {
+func (c *client) decodeAccounts(r *wire.Reader) (list []account) {
 	err := wire.DecodeMultiResponse(r.Rest(), func(res *wire.MultiResult) {
 		n, _ := strconv.Atoi(string(res.Data))
 		list = append(list, account{n, res.Stat.Version})
@@ -352,8 +352,8 @@ func (c *client) accounts(r *wire.Reader) (list []account) {
 // client has changed either.
 func (c *client) transferBetweenAccounts() {
 	c.send(&call{kind: "look at accounts", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		c.expect()(q, h, r)
-		a := c.accounts(r)
+		c.expectOKOr()(q, h, r)
+		a := c.decodeAccounts(r)
 		if c.closing || c.conn == nil || c.w.failed() {
 			return
 		}
@@ -371,20 +371,20 @@ func (c *client) transferBetweenAccounts() {
 			}
 			body = set.Append(wire.AppendMultiOp(body, wire.OpSetData))
 		}
-		c.send(&call{kind: "transfer", onReply: c.expect()}, wire.OpMulti, wire.AppendMultiEnd(body))
-	}}, wire.OpMultiRead, bankBody())
+		c.send(&call{kind: "transfer", onReply: c.expectOKOr()}, wire.OpMulti, wire.AppendMultiEnd(body))
+	}}, wire.OpMultiRead, encodeAccountsMultiRead())
 }
 
 // syncAndRead checks that a read after a sync sees everything that was acknowledged before.
 func (c *client) syncAndRead() {
 	since := c.w.check.sharedAcked
-	c.send(&call{kind: "sync", onReply: c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
+	c.send(&call{kind: "sync", onReply: c.expectOKOr()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
 	c.send(&call{kind: "read after sync", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		c.expect()(q, h, r)
+		c.expectOKOr()(q, h, r)
 		var stat wire.Stat
 		r.Buffer()
 		stat.Decode(r)
-		c.checkSharedWatch(stat.Version)
+		c.checkCounterWatchVersion(stat.Version)
 		if int(stat.Version) < since {
 			c.w.fail("client %d: a read after sync sees version %d, but %d was acknowledged before (answered-is-done)",
 				c.n, stat.Version, since)
@@ -394,18 +394,18 @@ func (c *client) syncAndRead() {
 				"(answered-is-done)",
 				c.n, z, q.newest)
 		}
-	}}, wire.OpGetData, getBody("/shared", false))
+	}}, wire.OpGetData, encodePathWatchRequest("/shared", false))
 }
 
-// useLock queues up for the lock, checks whether the client holds it, or releases it.
-func (c *client) useLock() {
+// doNextLockStep queues up for the lock, checks whether the client holds it, or releases it.
+func (c *client) doNextLockStep() {
 	switch {
 	case c.lock.busy:
 	case c.lock.path == "":
 		c.lock.busy = true
 		c.create("/locks/lock-", wire.FlagEphemeralSequential,
 			&call{kind: "lock", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-				c.expect()(q, h, r)
+				c.expectOKOr()(q, h, r)
 				c.checkWriteOrder(q, h)
 				c.lock = lock{path: string(r.Buffer()), token: zxid.Zxid(h.Zxid)}
 			}})
@@ -417,19 +417,19 @@ func (c *client) useLock() {
 		}
 		body := (&wire.PathVersionRequest{Path: []byte(c.lock.path), Version: -1}).Append(nil)
 		c.send(&call{kind: "release", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-			c.expect(wire.ErrNoNode)(q, h, r)
+			c.expectOKOr(wire.ErrNoNode)(q, h, r)
 			c.lock = lock{}
 		}}, wire.OpDelete, body)
 	default:
-		c.send(&call{kind: "sync", onReply: c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
-		c.send(&call{kind: "look at lock", onReply: c.checkLockHolder}, wire.OpGetChildren, getBody("/locks", false))
+		c.send(&call{kind: "sync", onReply: c.expectOKOr()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
+		c.send(&call{kind: "look at lock", onReply: c.onLockQueueReply}, wire.OpGetChildren, encodePathWatchRequest("/locks", false))
 	}
 }
 
-// checkLockHolder checks whether the client is first in the queue. Fencing tokens must only grow: a later
+// onLockQueueReply checks whether the client is first in the queue. Fencing tokens must only grow: a later
 // holder has a higher one.
-func (c *client) checkLockHolder(q *call, h wire.ReplyHeader, r *wire.Reader) {
-	c.expect()(q, h, r)
+func (c *client) onLockQueueReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
+	c.expectOKOr()(q, h, r)
 	var names []string
 	for range r.Int() {
 		names = append(names, string(r.Buffer()))
@@ -449,9 +449,9 @@ func (c *client) checkLockHolder(q *call, h wire.ReplyHeader, r *wire.Reader) {
 	}
 }
 
-// get reads a znode directly from the server's state, for the checks.
-func (s *server) get(path string) (data string, stat wire.Stat, found bool) {
-	b, res := s.state.Current().Tree.Read(wire.OpGetData, getBody(path, false), &tree.Reader{}, nil)
+// readZnode reads a znode directly from the server's state, for the checks.
+func (s *server) readZnode(path string) (data string, stat wire.Stat, found bool) {
+	b, res := s.state.Current().Tree.Read(wire.OpGetData, encodePathWatchRequest(path, false), &tree.Reader{}, nil)
 	if res.Err == wire.OK {
 		r := wire.NewReader(b)
 		data = string(r.Buffer())

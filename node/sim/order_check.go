@@ -49,7 +49,7 @@ func (ch *checker) checkClosedBeforeExpiry(z zxid.Zxid) {
 			continue
 		}
 		if c.hasResumableConnection() {
-			c.sidecar.checkExpiry()
+			c.sidecar.checkExpiryNotHidden()
 		}
 		if s := c.conn.s; !c.sidecar.isLookingForServer() && !c.conn.ended && !c.conn.isStalled() {
 			ch.w.fail("session %x has expired, but client %d is still connected to server %d (leave-before-expiry)", session, c.n, s.id)

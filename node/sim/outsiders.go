@@ -79,8 +79,8 @@ func (s *server) machineAt(id zxid.ServerID, address string) *server {
 	return s.w.servers[id-1]
 }
 
-// checkFollow checks a new link between a follower and its leader.
-func (ch *checker) checkFollow(follower, leader *server) {
+// checkNoOutsiderFollows checks a new link between a follower and its leader.
+func (ch *checker) checkNoOutsiderFollows(follower, leader *server) {
 	if follower.outsider != 0 && !follower.isCopy && leader.outsider == 0 {
 		ch.w.fail("a stranger with the number %d follows server %d (a-number-is-no-identity)", follower.id, leader.id)
 	}

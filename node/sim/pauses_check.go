@@ -12,8 +12,8 @@ import (
 // is the reason for the pause after it.
 type pauses [flowcontrol.Reasons][flowcontrol.Reasons]int
 
-// checkPause checks how a step of the connection has ended.
-func (sock *socket) checkPause(next worker.Next) {
+// checkAndRecordPause checks how a step of the connection has ended.
+func (sock *socket) checkAndRecordPause(next worker.Next) {
 	w := sock.c.w
 	reason := sock.conn.PauseReason()
 	if (next.State == worker.Parked) != (reason != flowcontrol.None) || (next.At != 0) != reason.Rule().Timed {

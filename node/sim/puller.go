@@ -78,7 +78,7 @@ func (p *backupWorkload) onReply(part wire.CopyPart, code wire.ErrorCode, r *wir
 		}
 	case part == wire.CopySnapshot:
 		if p.file = append(p.file, res.Data...); int64(len(p.file)) >= res.Snapshots[0].Bytes {
-			p.readSnapshot()
+			p.resumeFromCopiedSnapshot()
 		}
 	case len(res.Data) > 0:
 		p.addRecords(res.Data)
@@ -116,14 +116,14 @@ func (f memoryFile) Size() (int64, error) { return f.Reader.Size(), nil }
 // Close implements snapshot.File.
 func (memoryFile) Close() error { return nil }
 
-// readSnapshot ignores a file that is unreadable, because its server may not have found the damage yet.
-func (p *backupWorkload) readSnapshot() {
+// resumeFromCopiedSnapshot ignores a file that is unreadable, because its server may not have found the damage yet.
+func (p *backupWorkload) resumeFromCopiedSnapshot() {
 	defer p.begin()
 	reader, err := snapshot.OpenFile(memoryFile{bytes.NewReader(p.file)}, zxid.Zxid(p.wanted.Zxid))
 	if err != nil {
 		return
 	}
-	if state, err := disk.ReadStateFrom(reader, tree.OneByOne); err == nil {
+	if state, err := disk.ReadSnapshotStateFrom(reader, tree.OneByOne); err == nil {
 		p.at = entry{state.Zxid, state.Chain}
 		p.checkCommitted(p.at)
 		p.snapshots++

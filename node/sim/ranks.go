@@ -24,7 +24,7 @@ var departures = []departure{calledElection, killedLeader, stoppedLeader}
 
 // maybeCheckElectionRanking checks the rule at the end of a run. All servers have just restarted, so none remembers a failure of another.
 func (w *World) maybeCheckElectionRanking(r *rand.Rand) {
-	if w.err != nil || len(w.copies) > 0 || !w.awaitServing(w.servers, r) {
+	if w.err != nil || len(w.copies) > 0 || !w.repairUntilServing(w.servers, r) {
 		return
 	}
 	w.run(2_000_000) // until the election penalties from the restart have expired
@@ -67,7 +67,7 @@ func (w *World) endLeadership(leader *server, how departure, asked *server) {
 	w.trace("leader %d goes by %s", leader.id, how)
 	end := func() {
 		leader.stop()
-		leader.fs.Kill()
+		leader.fs.SimulateProcessDeath()
 		w.network.onCrash(leader)
 	}
 	switch how {

@@ -21,7 +21,7 @@ func levelCluster(seed uint64, servers int) *World {
 	w.build()
 	w.conditions = conditions{}
 	w.clients[0].user = idleWorkload{}
-	w.awaitServing(w.servers, w.randomStream(8))
+	w.repairUntilServing(w.servers, w.randomStream(8))
 	w.run(2_000_000)
 	return w
 }
@@ -49,7 +49,7 @@ func TestHighestNumberLeadsNext(t *testing.T) {
 						checked++
 					}
 					w.run(1_000_000)
-					w.awaitServing(w.servers, r)
+					w.repairUntilServing(w.servers, r)
 					report(t, Result{Err: w.err, Trace: w.lines})
 				}
 				require.Greater(t, checked, rounds/2, "the rule applied too rarely")
@@ -65,7 +65,7 @@ func TestCalledElectionWaitsForTheLastWrite(t *testing.T) {
 		w.handTo(t, leader)
 		highest, before := w.servers[2], w.leader().core().Last()
 		highest.frozen = true
-		w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", onReply: w.clients[0].expect()})
+		w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", onReply: w.clients[0].expectOKOr()})
 		w.await(t, "the commit", func() bool { return w.leader().core().Committed() > before })
 		w.leader().runInLoop(func(r *replica.Replica) { r.CallElection() })
 		w.run(100_000)
@@ -79,7 +79,7 @@ func TestCalledElectionPassesOverAFrozenDisk(t *testing.T) {
 	w.handTo(t, 1)
 	before := w.leader().core().Last()
 	w.servers[2].frozen = true
-	w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", onReply: w.clients[0].expect()})
+	w.clients[0].create("/last", wire.FlagPersistent, &call{kind: "create", onReply: w.clients[0].expectOKOr()})
 	w.await(t, "the commit", func() bool { return w.leader().core().Committed() > before })
 	w.leader().runInLoop(func(r *replica.Replica) { r.CallElection() })
 	took := w.await(t, "server 2 leads", func() bool { return w.leader() == w.servers[1] })

@@ -32,7 +32,7 @@ func (s *timedSyncer) next() {
 }
 
 func (s *timedSyncer) answered(q *call, h wire.ReplyHeader, r *wire.Reader) {
-	s.c.expect()(q, h, r)
+	s.c.expectOKOr()(q, h, r)
 	s.took = append(s.took, s.c.w.sched.now-q.sentAt)
 }
 

@@ -34,7 +34,7 @@ func (w *World) endFaultsAndCheckRecovery() {
 	if w.mode == Lasting {
 		healthy = w.breakMinority(r)
 	}
-	if w.err != nil || !w.awaitServing(healthy, r) {
+	if w.err != nil || !w.repairUntilServing(healthy, r) {
 		return
 	}
 	if w.params.editsTables && w.mode != Liveness {
@@ -47,13 +47,13 @@ func (w *World) endFaultsAndCheckRecovery() {
 		w.requireProgress(healthy)
 	} else {
 		probe := w.startProbe(healthy)
-		w.requireReplies(healthy, probe)
-		w.requireTransparentRestart(w.randomStream(66))
+		w.requireServiceInFailovers(healthy, probe)
+		w.requireSidecarsHideServerLoss(w.randomStream(66))
 		w.requireSidecarLeavesIsolatedServer(w.randomStream(67))
 		w.requireCleanDrain(w.randomStream(42))
 		w.runSingleFault(probe, w.randomStream(53))
 	}
-	w.awaitConvergence(healthy)
+	w.stopClientsAndConverge(healthy)
 	if w.err == nil {
 		w.check.checkFinalState(healthy)
 	}
@@ -61,23 +61,23 @@ func (w *World) endFaultsAndCheckRecovery() {
 		w.maybeRunLongFault(w.randomStream(71))
 	}
 	if w.err == nil && len(healthy) == len(w.servers) {
-		w.maybeStartClone(w.randomStream(86))
+		w.maybeRunCloneBriefly(w.randomStream(86))
 	}
 	if w.err == nil {
-		w.restartAll(healthy, r)
+		w.powerCycleAll(healthy, r)
 	}
 	if len(healthy) == len(w.servers) {
 		w.maybeCheckElectionRanking(w.randomStream(87))
 	}
 }
 
-// requireReplies runs a cluster that has recovered. It must commit a write, answer its clients, and keep its leader.
-func (w *World) requireReplies(healthy []*server, probe *probeWriter) {
+// requireServiceInFailovers runs a cluster that has recovered. It must commit a write, answer its clients, and keep its leader.
+func (w *World) requireServiceInFailovers(healthy []*server, probe *probeWriter) {
 	clear(w.slowness)
 	w.run(3_000_000) // let slow operations finish
 	before := len(w.check.deposed)
 	w.faultFree, w.faultFreeSince = true, w.sched.now
-	w.requireTransparentFailover(w.randomStream(15))
+	w.scheduleTransparentFailovers(w.randomStream(15))
 	w.run(5_000_000)
 	w.faultFree = false
 	for _, id := range w.check.deposed[before:] {
@@ -90,24 +90,24 @@ func (w *World) requireReplies(healthy []*server, probe *probeWriter) {
 	}
 }
 
-// awaitServing runs until all healthy servers serve.
-func (w *World) awaitServing(healthy []*server, r *rand.Rand) bool {
-	return w.awaitServingWith(healthy, r, w.run)
+// repairUntilServing runs until all healthy servers serve.
+func (w *World) repairUntilServing(healthy []*server, r *rand.Rand) bool {
+	return w.repairUntilServingWith(healthy, r, w.run)
 }
 
-// awaitServingWith is awaitServing with another function that lets some microseconds pass.
-func (w *World) awaitServingWith(healthy []*server, r *rand.Rand, run func(us int64)) bool {
+// repairUntilServingWith is repairUntilServing with another function that lets some microseconds pass.
+func (w *World) repairUntilServingWith(healthy []*server, r *rand.Rand, run func(us int64)) bool {
 	for second := range recoverySecondsMax {
 		for _, s := range healthy {
 			if s.damaged {
-				w.repair(s, r)
+				w.replaceDirOfUnstartable(s, r)
 			}
-			if second == recoverySecondsMax/3 && s.up && !s.upToDate() &&
-				slices.ContainsFunc(healthy, (*server).upToDate) {
+			if second == recoverySecondsMax/3 && s.up && !s.isCoreServing() &&
+				slices.ContainsFunc(healthy, (*server).isCoreServing) {
 				// This server may know only members that have since left. In that case an operator starts it with
 				// --join.
-				w.crash(s, r)
-				s.join()
+				w.crashAndRestart(s, r)
+				s.configureToJoin()
 			}
 			if !s.up {
 				s.start()
@@ -119,14 +119,14 @@ func (w *World) awaitServingWith(healthy []*server, r *rand.Rand, run func(us in
 		}
 		healed := true
 		for _, s := range healthy {
-			healed = healed && s.upToDate() && !s.engine.Stopping() && !s.damaged && w.migrated(s) && w.ledByHealthy(s)
+			healed = healed && s.isCoreServing() && !s.engine.Stopping() && !s.damaged && w.migrated(s) && w.ledByHealthy(s)
 		}
 		if healed {
 			return true
 		}
 	}
 	for _, s := range healthy {
-		if s.up && !s.upToDate() {
+		if s.up && !s.isCoreServing() {
 			leader, epoch := s.core().Leader()
 			w.trace("server %d does not serve: role %d, phase %q, leader %d of epoch %d", s.id, s.core().Role(),
 				s.core().Phase(), leader, epoch)
@@ -179,7 +179,7 @@ func (w *World) quorumWithout(excluded map[*server]bool) bool {
 		for _, cfg := range o.core().InForce() {
 			if !isQuorum(cfg, func(m *zab.Member) bool {
 				p := w.servers[m.ID-1]
-				return !excluded[p] && !p.damaged && m.Incarnation == zab.Incarnation(p.identity())
+				return !excluded[p] && !p.damaged && m.Incarnation == zab.Incarnation(p.dataDirIncarnation())
 			}) {
 				return false
 			}
@@ -200,7 +200,7 @@ func (w *World) breakPermanently(s *server, r *rand.Rand) {
 	switch kind {
 	case 0: // down
 		s.gone = true
-		w.crash(s, r)
+		w.crashAndRestart(s, r)
 	case 1: // others hear it, but it hears no other server
 		w.network.cutOff(s, true, false, electionPort, leaderPort)
 	case 2: // it hears others, but no other server hears it
@@ -221,8 +221,8 @@ func (w *World) pauseForever(s *server, r *rand.Rand) {
 	})
 }
 
-// awaitConvergence stops the clients and waits until all healthy servers have the same state.
-func (w *World) awaitConvergence(healthy []*server) {
+// stopClientsAndConverge stops the clients and waits until all healthy servers have the same state.
+func (w *World) stopClientsAndConverge(healthy []*server) {
 	for _, c := range slices.Concat(w.clients, w.others) {
 		c.stopped = true
 	}
@@ -242,11 +242,11 @@ func (w *World) awaitConvergence(healthy []*server) {
 	}
 }
 
-// restartAll cuts the power of all healthy servers and restarts them, which checks what they find
+// powerCycleAll cuts the power of all healthy servers and restarts them, which checks what they find
 // on their disks.
-func (w *World) restartAll(healthy []*server, r *rand.Rand) {
+func (w *World) powerCycleAll(healthy []*server, r *rand.Rand) {
 	for _, s := range healthy {
-		w.crash(s, r)
+		w.crashAndRestart(s, r)
 	}
 	for _, s := range healthy {
 		if w.err == nil && !s.up {
@@ -276,13 +276,13 @@ func (ch *checker) checkFinalState(healthy []*server) {
 	for _, c := range ch.w.clients {
 		ok += c.casOK
 		tried += c.casTried
-		data, _, _ := healthy[0].get(c.path())
-		if got, _ := strconv.Atoi(data); c.createdPaths == len(c.paths()) && (got < c.acked || got > c.tried) {
+		data, _, _ := healthy[0].readZnode(c.ownZnodePath())
+		if got, _ := strconv.Atoi(data); c.createdPaths == len(c.initialPaths()) && (got < c.acked || got > c.tried) {
 			ch.w.fail("client %d wrote numbers up to %d, %d of them acknowledged, but its node holds %d "+
 				"(answered-is-done)", c.n, c.tried, c.acked, got)
 		}
 	}
-	_, stat, _ := healthy[0].get("/shared")
+	_, stat, _ := healthy[0].readZnode("/shared")
 	shared := int(stat.Version)
 	if shared < ok || shared > tried {
 		ch.w.fail("the shared counter is at %d after %d acknowledged increments of %d sent (answered-is-done)", shared,

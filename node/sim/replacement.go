@@ -17,7 +17,7 @@ func (w *World) replaceMachine(r *rand.Rand) {
 	if w.err != nil || w.params.rewritesTables {
 		return
 	}
-	members := w.newestMembers().Members
+	members := w.newestCommittedConfig().Members
 	lost := w.servers[members[r.IntN(len(members))].ID-1]
 	row := lost.row()
 	if row.Observer || !w.canLoseDirectory(lost) {
@@ -30,9 +30,9 @@ func (w *World) replaceMachine(r *rand.Rand) {
 
 	w.trace("the machine of server %d is replaced by %s", lost.id, row.Host)
 	lost.stop()
-	lost.fs = lost.fs.Crash(r)
+	lost.fs = lost.fs.CloneAfterPowerCut(r)
 	w.network.onCrash(lost)
-	t := w.newReplacementMachine(lost, w.randomStream(55))
+	t := w.swapInEmptyMachine(lost, w.randomStream(55))
 	byCommand := r.IntN(2) == 0
 	if byCommand {
 		t.replacement.table = edited
@@ -46,36 +46,36 @@ func (w *World) replaceMachine(r *rand.Rand) {
 	t.replacement.joins = byCommand
 	t.replacement.start()
 	if r.IntN(3) == 0 {
-		w.interruptReplacement(t)
+		w.runReplacedMachineBriefly(t)
 	}
-	if w.awaitVote(t.replacement, edited) && w.awaitServing(w.servers, r) && r.IntN(4) > 0 {
-		w.restartReplacedMachine(t)
+	if w.reconfigureUntilVoter(t.replacement, edited) && w.repairUntilServing(w.servers, r) && r.IntN(4) > 0 {
+		w.requireFormerMachineStaysOut(t)
 	}
 	w.stopReplacedMachine()
 	if w.err == nil {
-		w.awaitServing(w.servers, r)
+		w.repairUntilServing(w.servers, r)
 	}
 }
 
-// interruptReplacement starts the lost machine at a random moment during its replacement, and lets it run for a while.
-func (w *World) interruptReplacement(t *replacementPair) {
+// runReplacedMachineBriefly starts the lost machine at a random moment during its replacement, and lets it run for a while.
+func (w *World) runReplacedMachineBriefly(t *replacementPair) {
 	w.run(t.r.Int64N(1_000_000))
 	t.former.start()
 	w.run(t.r.Int64N(3_000_000))
 	t.former.stop()
-	t.former.fs.Kill()
+	t.former.fs.SimulateProcessDeath()
 	w.network.onCrash(t.former)
 }
 
-// awaitVote runs until the members match the given node table, and the data directory of s holds the vote of its server
+// reconfigureUntilVoter runs until the members match the given node table, and the data directory of s holds the vote of its server
 // number.
-func (w *World) awaitVote(s *server, edited table) bool {
+func (w *World) reconfigureUntilVoter(s *server, edited table) bool {
 	for range recoverySecondsMax {
 		if w.err != nil {
 			return false
 		}
-		cfg := w.newestMembers()
-		if sameMembers(cfg.Members, edited) && cfg.Member(s.id).Incarnation == zab.Incarnation(s.identity()) {
+		cfg := w.newestCommittedConfig()
+		if sameMembers(cfg.Members, edited) && cfg.Member(s.id).Incarnation == zab.Incarnation(s.dataDirIncarnation()) {
 			return true
 		}
 		if s.joins && !sameMembers(cfg.Members, edited) {
@@ -87,15 +87,15 @@ func (w *World) awaitVote(s *server, edited table) bool {
 	return false
 }
 
-// restartReplacedMachine starts the lost machine again, and restarts its replacement. The former machine must stay out of the
+// requireFormerMachineStaysOut starts the lost machine again, and restarts its replacement. The former machine must stay out of the
 // cluster, and must not lock the replacement out (rule votes-belong-to-directories).
-func (w *World) restartReplacedMachine(t *replacementPair) {
+func (w *World) requireFormerMachineStaysOut(t *replacementPair) {
 	former, replacement := t.former, t.replacement
 	w.trace("the former server %d returns", former.id)
 	former.start()
 	w.run(t.r.Int64N(2_000_000))
 	replacement.stop()
-	replacement.fs.Kill()
+	replacement.fs.SimulateProcessDeath()
 	w.network.onCrash(replacement)
 	w.run(2_000_000 + t.r.Int64N(2_000_000))
 	if w.err != nil {
@@ -127,8 +127,8 @@ func (w *World) checkReplacedMachineRefused(t *replacementPair) {
 	}
 }
 
-// readTable returns the node table as it is in the server's file now.
-func (s *server) readTable() (members []engine.Member, hash uint64) {
+// reloadEditedTable returns the node table as it is in the server's file now.
+func (s *server) reloadEditedTable() (members []engine.Member, hash uint64) {
 	if s.rewritten == nil {
 		return nil, 0
 	}

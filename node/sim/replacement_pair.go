@@ -28,9 +28,9 @@ type view struct {
 	acceptsBoth bool // the twin that it does not dial can still connect to it
 }
 
-// newReplacementMachine gives the number of s to a machine with an empty data directory, which is not started yet. s keeps its own
+// swapInEmptyMachine gives the number of s to a machine with an empty data directory, which is not started yet. s keeps its own
 // directory.
-func (w *World) newReplacementMachine(s *server, r *rand.Rand) *replacementPair {
+func (w *World) swapInEmptyMachine(s *server, r *rand.Rand) *replacementPair {
 	fresh := &server{
 		w:           w,
 		id:          s.id,
@@ -54,12 +54,12 @@ func (w *World) replaceRunningVoter(s *server, r *rand.Rand) {
 		return
 	}
 	w.trace("server %d is replaced while it runs", s.id)
-	t := w.newReplacementMachine(s, r)
+	t := w.swapInEmptyMachine(s, r)
 	t.views = make(map[zxid.ServerID]view)
 	for _, o := range w.servers {
 		t.views[o.id] = view{dialsFormer: true}
 	}
-	t.replacement.join()
+	t.replacement.configureToJoin()
 	t.replacement.start()
 	t.keepRerouting()
 	w.sched.after(2_000_000+r.Int64N(10_000_000), func() {
@@ -90,13 +90,13 @@ func (t *replacementPair) keepRerouting() {
 		return
 	}
 	some := slices.DeleteFunc(slices.Clone(w.servers), func(*server) bool { return t.r.IntN(4) == 0 })
-	t.reroute([]*server{t.former, t.replacement, t.replacement}[t.r.IntN(3)], some, t.r.IntN(2) == 0)
+	t.pointSharedAddressAt([]*server{t.former, t.replacement, t.replacement}[t.r.IntN(3)], some, t.r.IntN(2) == 0)
 	w.sched.after(t.r.Int64N(2_000_000), t.keepRerouting)
 }
 
-// maybeReroute acts when the twin s proposes a change of the members, chooses an epoch, or becomes the established
+// maybeSwitchAddressOnEvent acts when the twin s proposes a change of the members, chooses an epoch, or becomes the established
 // leader. In half of these cases, it makes the shared address point to the other twin shortly afterward.
-func (t *replacementPair) maybeReroute(s *server, e *zab.Event) {
+func (t *replacementPair) maybeSwitchAddressOnEvent(s *server, e *zab.Event) {
 	if t == nil || t.views == nil {
 		return
 	}
@@ -113,14 +113,14 @@ func (t *replacementPair) maybeReroute(s *server, e *zab.Event) {
 	}
 	s.w.sched.after(t.r.Int64N(200), func() {
 		if s.w.network.twins == t {
-			t.reroute(other, s.w.servers, true)
+			t.pointSharedAddressAt(other, s.w.servers, true)
 		}
 	})
 }
 
-// reroute makes the given callers reach the chosen twin when they dial the shared address. If the argument 'elected' is
+// pointSharedAddressAt makes the given callers reach the chosen twin when they dial the shared address. If the argument 'elected' is
 // true, and that twin is running and eligible, it also tries to become the leader, and the callers follow it at once.
-func (t *replacementPair) reroute(chosen *server, callers []*server, elected bool) {
+func (t *replacementPair) pointSharedAddressAt(chosen *server, callers []*server, elected bool) {
 	w := chosen.w
 	elected = elected && chosen.up && chosen.core().Eligible()
 	w.trace("the address of server %d shifts to its data directory %d", chosen.id, chosen.incarnation)
@@ -190,10 +190,10 @@ func (w *World) machines() []*server {
 
 // machineWith returns the machine that has a member's data directory, or nil if the directory was lost.
 func (w *World) machineWith(m *zab.Member) *server {
-	if s := w.servers[m.ID-1]; s.identity() == m.Incarnation {
+	if s := w.servers[m.ID-1]; s.dataDirIncarnation() == m.Incarnation {
 		return s
 	}
-	if t := w.network.twins; t != nil && t.former.identity() == m.Incarnation {
+	if t := w.network.twins; t != nil && t.former.dataDirIncarnation() == m.Incarnation {
 		return t.former
 	}
 	return nil

@@ -12,7 +12,7 @@ func threeServers(seed uint64) *World {
 	w.params.servers, w.params.spares = 3, 0
 	w.params.migrates, w.params.editsTables, w.params.rewritesTables = false, false, false
 	w.build()
-	w.awaitServing(w.servers, w.randomStream(8))
+	w.repairUntilServing(w.servers, w.randomStream(8))
 	return w
 }
 
@@ -33,16 +33,16 @@ func TestFormerDirectoryGetsItsVoteBack(t *testing.T) {
 	original := w.servers[2]
 	servesWithVote := func(s *server) func() bool {
 		return func() bool {
-			return s.serving() && w.newestMembers().Member(s.id).Incarnation == zab.Incarnation(s.identity())
+			return s.serving() && w.newestCommittedConfig().Member(s.id).Incarnation == zab.Incarnation(s.dataDirIncarnation())
 		}
 	}
 	end := func(s *server) {
 		s.stop()
-		s.fs.Kill()
+		s.fs.SimulateProcessDeath()
 		w.network.onCrash(s)
 	}
 	end(original)
-	both := w.newReplacementMachine(original, w.randomStream(55))
+	both := w.swapInEmptyMachine(original, w.randomStream(55))
 	both.replacement.start()
 	w.await(t, "the empty directory gets the vote", servesWithVote(both.replacement))
 

@@ -21,7 +21,7 @@ func (ch *checker) checkRestart(s *server, st *replica.State, rec *zab.Recovered
 		found = append(found, entry{r.Zxid, r.Chain})
 	}
 	if st.Zxid != 0 {
-		ch.compareState(s, st)
+		ch.checkStateMatchesOthers(s, st)
 	}
 	required := l.durable
 	if z, ok := l.truncationPoint(); ok {

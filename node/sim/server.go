@@ -99,9 +99,9 @@ func (s *server) options() engine.Options {
 		}),
 		Joining:         s.joins,
 		TableHash:       s.tableHash(),
-		ReadTable:       s.readTable,
+		ReadTable:       s.reloadEditedTable,
 		Random:          random,
-		Log:             zerolog.New(io.Discard).Level(zerolog.WarnLevel).Hook(zerolog.HookFunc(s.noteWarning)),
+		Log:             zerolog.New(io.Discard).Level(zerolog.WarnLevel).Hook(zerolog.HookFunc(s.detectUnfinishedDrain)),
 		MinSession:      time.Duration(s.settings().minSessionMs) * time.Millisecond,
 		SnapshotRecords: s.settings().snapshotEvery,
 		SnapshotBytes:   1 << 30,
@@ -132,7 +132,7 @@ func (s *server) options() engine.Options {
 		},
 	}
 	o.LongLogBytes = s.w.params.longLogBytes
-	o.TableDiffers = s.findOwnHost
+	o.TableDiffers = s.learnOwnHostFromTable
 	if p := s.w.params.priorities; p != nil {
 		o.Replica.Priority = p[s.id-1]
 	}
@@ -157,12 +157,12 @@ func (s *server) tableHash() uint64 {
 	return s.table.hash()
 }
 
-// join does what an operator does with a server that is new to the cluster: start it with --join, so
+// configureToJoin does what an operator does with a server that is new to the cluster: start it with --join, so
 // that it asks the cluster for its members.
-func (s *server) join() {
+func (s *server) configureToJoin() {
 	s.joins = true
 	s.table = s.w.firstTable()
-	if cfg := s.w.newestMembers(); cfg != nil {
+	if cfg := s.w.newestCommittedConfig(); cfg != nil {
 		s.table = slices.Clone(cfg.Members)
 	}
 	if only := &s.table[0]; only.Address == "" { // a standalone server has no address in its configuration, so it reports its own
@@ -204,7 +204,7 @@ func (s *server) start() {
 	}
 	recovered.Watches = tree.NewWatchRegistry()
 	if s.w.params.replays.historyBytes > 0 && s.outsider == 0 {
-		s.w.live.started(recovered.Watches, recovered.Zxid)
+		s.w.live.installWatcher(recovered.Watches, recovered.Zxid)
 	}
 	s.state = state.New(recovered)
 	s.engine = engine.New(s.options(), d, rec, s.state, s)
@@ -239,7 +239,7 @@ func (s *server) clientOptions() clients.Options {
 		Throttle:           s.w.params.throttle,
 		ReplayEvents:       s.w.params.replays.byDefault,
 		UnreadBytesMax:     s.w.params.unreadBytesMax,
-		ResultHistoryBytes: s.resultBytes(),
+		ResultHistoryBytes: s.resultHistoryBytes(),
 		CheapResults:       s.id != 2, // clients move between both kinds of history
 		StepBytes:          s.settings().stepBytes,
 		LongBytes:          s.w.params.longBytes,
@@ -253,9 +253,9 @@ func (s *server) clientOptions() clients.Options {
 
 func (s *server) core() *zab.Core { return s.engine.Replica().Core() }
 
-// upToDate reports whether the server is part of a working cluster. That is also true for a removed
+// isCoreServing reports whether the server is part of a working cluster. That is also true for a removed
 // server that was invited again, although it serves no clients.
-func (s *server) upToDate() bool { return s.up && s.core().Serving() }
+func (s *server) isCoreServing() bool { return s.up && s.core().Serving() }
 
 func (s *server) serving() bool { return s.up && s.state.Mode() == state.ReadWrite }
 
@@ -291,7 +291,7 @@ func (s *server) diskOptions() disk.Options {
 		SegmentBytes:  segmentBytes,
 		SnapshotsKept: snapshotsKept,
 		ImageNodes:    s.w.params.imageNodes,
-		HistoryBytes:  s.historyBytes(),
+		HistoryBytes:  s.watchHistoryBytes(),
 		DiskSpace:     s.diskSpaceOptions(),
 	}
 }
@@ -307,11 +307,11 @@ func (s *server) onStartFailure(err error) {
 	case s.damaged:
 		s.unusable = true
 		r := s.w.randomStream(uint64(s.id)<<20 | s.run)
-		s.w.sched.after(1_000_000, func() { s.w.repair(s, r) })
-		s.fs = s.fs.Crash(r)
-	case s.failSyncs || vfs.IsExhausted(err):
+		s.w.sched.after(1_000_000, func() { s.w.replaceDirOfUnstartable(s, r) })
+		s.fs = s.fs.CloneAfterPowerCut(r)
+	case s.failSyncs || vfs.IsOutOfResources(err):
 		s.failSyncs = false
-		s.fs = s.fs.Crash(s.w.diskRand)
+		s.fs = s.fs.CloneAfterPowerCut(s.w.diskRand)
 		s.w.restartLater(s, 1_000_000)
 	default:
 		s.w.fail("server %d does not start: %v", s.id, err)
@@ -332,17 +332,17 @@ func (s *server) onFatalError(err error) {
 		// This server bootstrapped the cluster alone, the cluster grew, and then the server lost its disk. An operator
 		// starts it again with --join.
 		s.w.trace("server %d: %v", s.id, err)
-		s.join()
-		s.w.crash(s, s.w.diskRand)
+		s.configureToJoin()
+		s.w.crashAndRestart(s, s.w.diskRand)
 	default:
-		s.diskFailed(err)
+		s.crashOnDiskError(err)
 	}
 }
 
 // canStart reports whether the server could start from its disk. It does not start it.
 func (s *server) canStart() bool {
 	o := s.diskOptions()
-	o.FS = s.fs.Crash(s.w.diskRand)
+	o.FS = s.fs.CloneAfterPowerCut(s.w.diskRand)
 	d, _, _, _, err := disk.Open(o)
 	if err == nil {
 		_ = d.Close(false)
@@ -360,7 +360,7 @@ func (s *server) stop() {
 	}
 }
 
-func (s *server) identity() [16]byte {
+func (s *server) dataDirIncarnation() [16]byte {
 	if s.disk == nil {
 		return [16]byte{}
 	}

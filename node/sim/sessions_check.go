@@ -21,9 +21,9 @@ func (ch *checker) noteSessionReport(m *zab.Message) {
 	}
 }
 
-// sessionBegins notes a new session. A server that has lost its data directory may give a new local session the id of a
+// forgetReusedLocalSession notes a new session. A server that has lost its data directory may give a new local session the id of a
 // session that has ended.
-func (ch *checker) sessionBegins(session uint64) {
+func (ch *checker) forgetReusedLocalSession(session uint64) {
 	if tree.IsLocalSession(session) {
 		delete(ch.reportedAt, session)
 		delete(ch.expiredAt, session)
@@ -36,9 +36,9 @@ func (ch *checker) noteSessionActive(session uint64) {
 	}
 }
 
-// checkLeases checks that a server never counts a connection's lease from a time after the leader last heard of its
+// checkLeaseStartsNotTooLate checks that a server never counts a connection's lease from a time after the leader last heard of its
 // session. The lease is the time for which the server assumes that the session cannot expire.
-func (ch *checker) checkLeases(s *server) {
+func (ch *checker) checkLeaseStartsNotTooLate(s *server) {
 	for _, sock := range s.sockets {
 		c := sock.c
 		reportedAt, global := ch.reportedAt[uint64(c.session)]
@@ -59,8 +59,9 @@ type activity struct {
 	sent    int64
 }
 
-// checkAllReported checks that a server has reported the sessions of all requests that it has answered, even if their connections have ended.
-func (ch *checker) checkAllReported(s *server) {
+// checkActiveSessionsReported checks that a server has reported the sessions of all requests that it has answered, even if their
+// connections have ended.
+func (ch *checker) checkActiveSessionsReported(s *server) {
 	if !s.serving() {
 		return
 	}
@@ -158,9 +159,9 @@ func (ch *checker) checkSilentSessionsExpire() {
 	})
 }
 
-// checkAttach checks a transaction that a leader proposes. The transaction must not attach a session to a connection
+// checkNoAbandonedAttach checks a transaction that a leader proposes. The transaction must not attach a session to a connection
 // that the client had already left when its server read the connect request.
-func (ch *checker) checkAttach(txn *tree.Transaction) {
+func (ch *checker) checkNoAbandonedAttach(txn *tree.Transaction) {
 	if txn.Op == tree.OpAttachSession && ch.abandoned[request{txn.Origin, tree.RequestConnection(txn.Request)}] {
 		ch.w.fail("server %d attaches session %x to a connection that its client had given up (no-attach-for-a-client-that-left)",
 			txn.Origin, txn.Session)

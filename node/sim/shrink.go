@@ -19,14 +19,14 @@ func Shrink(seed uint64, o Options, report func(runs int, o Options)) (Options, 
 		}
 	}
 	if s.best.Seconds == 0 {
-		s.best.Seconds = float64(s.world(seed, o).params.faultyUs) / 1e6
+		s.best.Seconds = float64(s.worldWithParameters(seed, o).params.faultyUs) / 1e6
 	}
 	if shorter := first.FailedAt; shorter < s.best.Seconds {
-		s.try(func(o *Options) { o.Seconds = shorter + 0.001 })
+		s.keepIfStillFails(func(o *Options) { o.Seconds = shorter + 0.001 })
 	}
 	s.dropFaults()
 	for n := 1; n < s.best.Clients; n++ {
-		if s.try(func(o *Options) { o.Clients = n }) {
+		if s.keepIfStillFails(func(o *Options) { o.Clients = n }) {
 			break
 		}
 	}
@@ -42,15 +42,15 @@ type shrinking struct {
 	runs   int
 }
 
-// world chooses the parameters of a run without running it.
-func (s *shrinking) world(seed uint64, o Options) *World {
+// worldWithParameters chooses the parameters of a run without running it.
+func (s *shrinking) worldWithParameters(seed uint64, o Options) *World {
 	w := &World{seed: seed, mode: o.Mode}
 	w.params = w.randomParameters(o)
 	return w
 }
 
-// try runs a variant and keeps it if it fails in the same way.
-func (s *shrinking) try(change func(*Options)) bool {
+// keepIfStillFails runs a variant and keeps it if it fails in the same way.
+func (s *shrinking) keepIfStillFails(change func(*Options)) bool {
 	o := s.best
 	o.Keep = slices.Clone(o.Keep)
 	change(&o)
@@ -71,7 +71,7 @@ func (s *shrinking) dropFaults() {
 	for size := (len(s.best.Keep) + 1) / 2; size >= 1; size /= 2 {
 		for from := 0; from < len(s.best.Keep); {
 			to := min(from+size, len(s.best.Keep))
-			if !s.try(func(o *Options) { o.Keep = slices.Delete(o.Keep, from, to) }) {
+			if !s.keepIfStillFails(func(o *Options) { o.Keep = slices.Delete(o.Keep, from, to) }) {
 				from = to
 			}
 		}

@@ -156,7 +156,7 @@ func (sc *sidecar) onConnectResponse(frame, rest []byte) {
 	sc.ledger = l
 	sc.home = sc.sock.s
 	c.onBytes(c.conn, reply)
-	sc.checkIfShouldMove()
+	sc.scheduleMoveChecks()
 	sc.injectRareFaults()
 }
 
@@ -167,7 +167,7 @@ func (sc *sidecar) relayReplies(b []byte) {
 		b = b[n:]
 		replies, why := sc.ledger.FromServer(n)
 		if wasMoving && !sc.ledger.Moving() && why == conntrack.None {
-			sc.checkMove()
+			sc.checkMoveWasAllowed()
 		}
 		if sc.hasClient() {
 			sc.c.onBytes(sc.c.conn, replies)
@@ -191,25 +191,25 @@ func (sc *sidecar) onDisconnect(sock *socket) {
 		c.onDisconnect(sock)
 		return
 	case sc.search != nil:
-		sc.release()
+		sc.hangUpOnServer()
 		sc.tryNextServer()
 		return
 	}
 	if sc.hasClient() {
 		if mayHaveForgotten := sc.ledger.Moving() && !c.w.hasEnoughResultHistory(); !mayHaveForgotten {
-			c.checkDisconnect(sock)
+			c.checkDisconnectIsExcused(sock)
 		}
 		c.w.check.droppedConns = append(c.w.check.droppedConns, droppedConn{sock: sock, session: c.session})
 	}
 	sc.lost = sock.s
 	sc.lostByDrain = sock.s.drainResult != nil
 	sc.lostLate = sock.mayDetectLossLate()
-	sc.release()
+	sc.hangUpOnServer()
 	sc.failOver()
 }
 
-// release closes the connection to the server.
-func (sc *sidecar) release() {
+// hangUpOnServer closes the connection to the server.
+func (sc *sidecar) hangUpOnServer() {
 	if sc.sock != nil {
 		sc.sock.hangUp()
 		sc.sock = nil
@@ -261,7 +261,7 @@ func (sc *sidecar) mayTryServer(s *server) bool {
 	if !s.up || sc.c.isCutOff() {
 		return false
 	}
-	return sc.c.w.faulty || sc.hasClient() && s.resultBytes() > 0 && s.drainResult == nil && !s.paused()
+	return sc.c.w.faulty || sc.hasClient() && s.resultHistoryBytes() > 0 && s.drainResult == nil && !s.paused()
 }
 
 // onResumeResponse handles a server's reply to the request to resume the connection.
@@ -269,7 +269,7 @@ func (sc *sidecar) onResumeResponse(frame []byte) {
 	c, sock := sc.c, sc.sock
 	if !sc.ledger.Greet(frame) {
 		sc.search.refused = append(sc.search.refused, sock.s)
-		sc.release()
+		sc.hangUpOnServer()
 		sc.tryNextServer()
 		return
 	}
@@ -279,9 +279,9 @@ func (sc *sidecar) onResumeResponse(frame []byte) {
 	sc.beginCooldown()
 	if sc.hasClient() {
 		c.conn = sock
-		c.w.check.sessionMoved(c, c.w.check.committed.zxid)
+		c.w.check.noteSessionMoved(c, c.w.check.committed.zxid)
 		if l, isListener := c.user.(*watchWorkload); isListener {
-			l.noteServer(sock.s)
+			l.trackShortReplaysOn(sock.s)
 		}
 	}
 	sc.forward()
@@ -294,7 +294,7 @@ func (sc *sidecar) giveUp(why conntrack.Reason) {
 	}
 	c := sc.c
 	c.w.trace("the sidecar of client %d gives up: %s", c.n, why.Name())
-	sc.release()
+	sc.hangUpOnServer()
 	if sc.hasClient() {
 		sc.checkGivingUp(why)
 		c.onDisconnect(c.conn)
@@ -305,7 +305,7 @@ func (sc *sidecar) giveUp(why conntrack.Reason) {
 // end ends the sidecar's work. A server that it was asking learns of that.
 func (sc *sidecar) end() {
 	if sc.search != nil {
-		sc.release()
+		sc.hangUpOnServer()
 	}
 	sc.ended = true
 	sc.sock = nil

@@ -40,8 +40,8 @@ type appliedWrite struct {
 // hasResumableConnection reports whether the client's connection goes through a sidecar that can move it to another server.
 func (c *client) hasResumableConnection() bool { return c.sidecar != nil && c.sidecar.ledger != nil }
 
-// noteAttach notes that a server has applied a transaction that gives a session to a connection.
-func (ch *checker) noteAttach(s *server, session uint64, connection request) {
+// noteSidecarAttach notes that a server has applied a transaction that gives a session to a connection.
+func (ch *checker) noteSidecarAttach(s *server, session uint64, connection request) {
 	if s.outsider != 0 {
 		return
 	}
@@ -61,9 +61,9 @@ func (ch *checker) noteAttach(s *server, session uint64, connection request) {
 	}
 }
 
-// checkMove checks a move that is complete. A connection must not resume after another connection has taken its
+// checkMoveWasAllowed checks a move that is complete. A connection must not resume after another connection has taken its
 // session, because the client relies on the old connection's writes never being applied.
-func (sc *sidecar) checkMove() {
+func (sc *sidecar) checkMoveWasAllowed() {
 	sc.c.w.check.moves++
 	if sc.hasClient() && sc.c.tenancy().refused {
 		sc.c.w.fail("client %d moves, although a rule has refused it, and its server owes it a reconnect (moves-are-invisible)", sc.c.n)
@@ -74,8 +74,8 @@ func (sc *sidecar) checkMove() {
 	}
 }
 
-// noteWrite notes a successful write that a server has applied.
-func (ch *checker) noteWrite(s *server, txn *tree.Transaction, res *tree.Result) {
+// noteSidecarWrite notes a successful write that a server has applied.
+func (ch *checker) noteSidecarWrite(s *server, txn *tree.Transaction, res *tree.Result) {
 	z, sc := s.state.Current().Zxid, ch.sidecarOf[request{txn.Origin, tree.RequestConnection(txn.Request)}]
 	if sc == nil || s.outsider != 0 || z <= sc.lastWrite {
 		return
@@ -127,9 +127,9 @@ func (sock *socket) mayDetectLossLate() bool {
 	return sock.isStalled() || sock.repliesDelayed
 }
 
-// checkExpiry is called when the client's session has expired. It checks that the sidecar is not still hiding the loss
+// checkExpiryNotHidden is called when the client's session has expired. It checks that the sidecar is not still hiding the loss
 // of its server from the client.
-func (sc *sidecar) checkExpiry() {
+func (sc *sidecar) checkExpiryNotHidden() {
 	c := sc.c
 	if sc.isLookingForServer() && !sc.lostLate {
 		c.w.fail("session %x has expired, but client %d is still connected to its sidecar (leave-before-expiry)", uint64(c.session), c.n)
@@ -175,9 +175,9 @@ func (c *client) mayHaveRefusedWrite() bool {
 		slices.ContainsFunc(c.calls, func(q call) bool { return q.kind == malformedCreate })
 }
 
-// requireTransparentRestart gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions
+// requireSidecarsHideServerLoss gives one server of a healthy cluster a fault. The clients that have sidecars and long sessions
 // must get all their replies, on the same connections.
-func (w *World) requireTransparentRestart(r *rand.Rand) {
+func (w *World) requireSidecarsHideServerLoss(r *rand.Rand) {
 	if w.err != nil || w.mode == Liveness || !w.hasEnoughResultHistory() {
 		return
 	}
@@ -189,7 +189,9 @@ func (w *World) requireTransparentRestart(r *rand.Rand) {
 		return
 	}
 	victim := patient[0].conn.s
-	takesOver := func(s *server) bool { return s != victim && s.serving() && s.mustKeepClients() && s.resultBytes() > 0 }
+	takesOver := func(s *server) bool {
+		return s != victim && s.serving() && s.mustKeepClients() && s.resultHistoryBytes() > 0
+	}
 	if !slices.ContainsFunc(w.servers, takesOver) || !w.quorumWithout(map[*server]bool{victim: true}) {
 		return
 	}
@@ -215,7 +217,7 @@ func (w *World) requireTransparentRestart(r *rand.Rand) {
 	victim.broken = false
 	w.healedAt = w.sched.now
 	if w.err == nil {
-		w.awaitServing(w.servers, r)
+		w.repairUntilServing(w.servers, r)
 	}
 }
 
@@ -238,7 +240,7 @@ func (w *World) killOrTerminate(s *server, r *rand.Rand) {
 		w.run(hungUs - 100_000)
 	}
 	s.stop()
-	s.fs.Kill()
+	s.fs.SimulateProcessDeath()
 	w.network.onCrash(s)
 }
 
@@ -252,13 +254,13 @@ func (w *World) requireSidecarLeavesIsolatedServer(r *rand.Rand) {
 	}
 	s := c.conn.s
 	s.broken = true
-	w.cutOff(c, r.IntN(2) == 0)
+	w.isolateClientWithServer(c, r.IntN(2) == 0)
 	w.run(c.cutOffUntil - w.sched.now)
 	s.broken = false
 	w.healedAt = w.network.lastDelayedArrival()
 	w.endFaults()
 	w.run(1_000_000) // let the connections that are still closing finish
 	if w.err == nil {
-		w.awaitServing(w.servers, r)
+		w.repairUntilServing(w.servers, r)
 	}
 }

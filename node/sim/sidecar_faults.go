@@ -52,16 +52,16 @@ func (w *World) hasEnoughResultHistory() bool {
 	return w.params.sidecars.resultBytes == ampleResultBytes && w.params.replays.historyBytes == ampleHistoryBytes
 }
 
-// resultBytes returns the server's setting result_history_bytes.
-func (s *server) resultBytes() int64 {
-	if s.historyBytes() == 0 || int(s.id) == s.w.params.sidecars.forgetful {
+// resultHistoryBytes returns the server's setting result_history_bytes.
+func (s *server) resultHistoryBytes() int64 {
+	if s.watchHistoryBytes() == 0 || int(s.id) == s.w.params.sidecars.forgetful {
 		return 0
 	}
 	return s.w.params.sidecars.resultBytes
 }
 
-// startSidecars gives sidecars to most clients, before they connect.
-func (w *World) startSidecars() {
+// assignSidecars gives sidecars to most clients, before they connect.
+func (w *World) assignSidecars() {
 	for _, c := range slices.Concat(w.clients, w.others) {
 		c.hasSidecar = c.n == 0 || w.sidecarRand.IntN(4) > 0
 	}
@@ -124,14 +124,14 @@ func (sc *sidecar) injectRareFaults() {
 			return
 		}
 		sc.injectRareFaults()
-		if c.closing || c.createdPaths < len(c.paths()) || c.isCutOff() || sc.ledger.Moving() {
+		if c.closing || c.createdPaths < len(c.initialPaths()) || c.isCutOff() || sc.ledger.Moving() {
 			return
 		}
 		switch r.IntN(4) {
 		case 0:
 			sc.breakAfterRefusedWrite()
 		case 1:
-			sc.abandon()
+			sc.raceWithClientReconnect()
 		case 2:
 			c.readOwnZnode(false)
 			c.setOwnZnode()
@@ -155,10 +155,10 @@ func (sc *sidecar) breakAfterRefusedWrite() {
 	sc.breakConnection()
 }
 
-// abandon makes the client give up its connection, with a write that has reached only its sidecar. The sidecar does not
+// raceWithClientReconnect makes the client give up its connection, with a write that has reached only its sidecar. The sidecar does not
 // notice that the client has left. It tries to move the connection just when the client reconnects through another
 // sidecar.
-func (sc *sidecar) abandon() {
+func (sc *sidecar) raceWithClientReconnect() {
 	c, sock := sc.c, sc.sock
 	if sock.clientGone {
 		return
@@ -182,7 +182,7 @@ func (c *client) isCutOff() bool { return c.w.sched.now < c.cutOffUntil }
 
 func (w *World) cutOffSidecar(_ *server, r *rand.Rand) {
 	if c := w.clientToCutOff(r); c != nil {
-		w.cutOff(c, r.IntN(2) == 0)
+		w.isolateClientWithServer(c, r.IntN(2) == 0)
 	}
 }
 
@@ -198,9 +198,9 @@ func (w *World) clientToCutOff(r *rand.Rand) (c *client) {
 	return c
 }
 
-// cutOff cuts a client and its server off from all other servers, for longer than the session timeout. If pingsPass is
+// isolateClientWithServer cuts a client and its server off from all other servers, for longer than the session timeout. If pingsPass is
 // set, the server's pings still get through, so it keeps answering the client until the session's lease ends.
-func (w *World) cutOff(c *client, pingsPass bool) {
+func (w *World) isolateClientWithServer(c *client, pingsPass bool) {
 	s, us := c.conn.s, int64(c.timeoutMs)*1500
 	w.trace("client %d and server %d are cut off", c.n, s.id)
 	c.cutOffUntil = w.sched.now + us

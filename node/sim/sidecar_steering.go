@@ -54,8 +54,8 @@ func (sc *sidecar) waitState() steering.Wait {
 	return w
 }
 
-// checkIfShouldMove checks periodically whether the sidecar should move its connection.
-func (sc *sidecar) checkIfShouldMove() {
+// scheduleMoveChecks checks periodically whether the sidecar should move its connection.
+func (sc *sidecar) scheduleMoveChecks() {
 	sc.c.w.sched.after(inspectIntervalUs, func() {
 		if sc.ended {
 			return
@@ -66,14 +66,14 @@ func (sc *sidecar) checkIfShouldMove() {
 		switch {
 		case sc.isLookingForServer():
 		case sc.waitState().NeedsSurvey():
-			sc.probeServers()
+			sc.probeAndMaybeLeave()
 			return
 		// A sidecar returns to its first server only while faults happen, because the final checks must know which
 		// clients each server has.
 		case sc.sock.s != sc.home && sc.c.w.faulty:
 			sc.maybeReturnToPreferredServer()
 		}
-		sc.checkIfShouldMove()
+		sc.scheduleMoveChecks()
 	})
 }
 
@@ -88,7 +88,7 @@ func (sc *sidecar) probeResult(s *server) steering.Answer {
 	return steering.Alive
 }
 
-func (sc *sidecar) probeServers() {
+func (sc *sidecar) probeAndMaybeLeave() {
 	sock := sc.sock
 	own, best := sc.probeResult(sock.s), steering.Silent
 	for _, s := range sc.c.w.servers {
@@ -98,7 +98,7 @@ func (sc *sidecar) probeServers() {
 		if sc.sock == sock && sc.waitState().Leaves(max(own, sc.probeResult(sock.s)), best) {
 			sc.leaveServer()
 		}
-		sc.checkIfShouldMove()
+		sc.scheduleMoveChecks()
 	})
 }
 

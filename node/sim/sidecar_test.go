@@ -23,7 +23,7 @@ func idleSidecars(t *testing.T, seed uint64, change ...func(*parameters)) *World
 	w.clientsIdle = true
 	for _, c := range w.clients {
 		w.awaitIdle(t, c)
-		for c.createdPaths < len(c.paths()) {
+		for c.createdPaths < len(c.initialPaths()) {
 			c.createInitialPath()
 			w.awaitIdle(t, c)
 		}
@@ -66,7 +66,7 @@ func TestCutOffHolderLeavesBeforeTheNextOneGetsTheLock(t *testing.T) {
 		useLocks := func() {
 			for _, c := range w.clients {
 				if c.hasSession && len(c.calls) == 0 && !c.lock.held {
-					c.useLock()
+					c.doNextLockStep()
 				}
 			}
 		}
@@ -87,7 +87,7 @@ func TestCutOffHolderLeavesBeforeTheNextOneGetsTheLock(t *testing.T) {
 			w.awaitIdle(t, c)
 		}
 		w.faulty = true
-		w.cutOff(holders[0], seed%2 == 0)
+		w.isolateClientWithServer(holders[0], seed%2 == 0)
 		holders[0].cutOffUntil += 2 * holders[0].timeoutUs() // a new leader gives the session its whole timeout again
 		awaitNextHolder()
 		require.False(t, holders[0].hasSession, "seed %d: the first holder is still connected", seed)
@@ -168,7 +168,7 @@ func TestTenantsMoveWithEveryRequest(t *testing.T) {
 	}
 
 	user.trespasses = true
-	user.use(areas+teams[1], wire.OpGetData, getBody(areas+teams[1], false), nil)
+	user.sendAndCheckAccess(areas+teams[1], wire.OpGetData, encodePathWatchRequest(areas+teams[1], false), nil)
 	w.await(t, "a rule refuses the tenant", func() bool { return user.refused })
 	loseReplies()
 	require.True(t, sc.ended, "the tenant has moved")

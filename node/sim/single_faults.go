@@ -19,21 +19,22 @@ func (w *World) runSingleFault(p *probeWriter, r *rand.Rand) {
 		return
 	}
 	w.run(500_000) // give the clients time to return to a server that was stopped
-	tests := []func(*server, *probeWriter, *rand.Rand){w.loseLeader, w.loseLeader, w.stallFollowersDisks, w.floodWithWrites, w.idleUntilNearlyExpired}
+	tests := []func(*server, *probeWriter, *rand.Rand){w.requireWritesAfterLeaderLoss, w.requireWritesAfterLeaderLoss, w.stallFollowersDisks, w.floodWithWrites, w.idleUntilNearlyExpired}
 	w.withLeader(func(leader *server) { tests[r.IntN(len(tests))](leader, p, r) })
 	w.faultFree, w.mustStayConnected, w.clientsIdle = false, false, false
 	w.endFaults()
 	w.healedAt = w.sched.now
 	if w.err == nil {
-		w.awaitServing(w.servers, r)
+		w.repairUntilServing(w.servers, r)
 	}
 }
 
 // failoverUsMax is how long writes may wait when the leader is lost without warning. The followers wait for up to 0.85 s.
 const failoverUsMax = 1_500_000
 
-// loseLeader kills, isolates, freezes or stalls the leader. The clients of the other servers must not notice, and writes must go on.
-func (w *World) loseLeader(leader *server, p *probeWriter, r *rand.Rand) {
+// requireWritesAfterLeaderLoss kills, isolates, freezes or stalls the leader. The clients of the other servers must not notice,
+// and writes must go on.
+func (w *World) requireWritesAfterLeaderLoss(leader *server, p *probeWriter, r *rand.Rand) {
 	if !w.quorumWithout(map[*server]bool{leader: true}) {
 		return
 	}
@@ -54,7 +55,7 @@ func (w *World) loseLeader(leader *server, p *probeWriter, r *rand.Rand) {
 	switch kind {
 	case 0:
 		leader.stop()
-		leader.fs.Kill()
+		leader.fs.SimulateProcessDeath()
 		w.network.onCrash(leader)
 	case 1:
 		w.network.cutOff(leader, true, true, electionPort, leaderPort)
@@ -176,7 +177,7 @@ func (p *probeWriter) next() {
 }
 
 func (p *probeWriter) onWriteReply(q *call, h wire.ReplyHeader, r *wire.Reader) {
-	p.c.expect(wire.ErrNodeExists)(q, h, r)
+	p.c.expectOKOr(wire.ErrNodeExists)(q, h, r)
 	p.c.checkWriteOrder(q, h)
 	p.writes++
 	if p.inFlight > 1 {
@@ -203,6 +204,6 @@ func (syncWorkload) begin() {}
 
 func (s syncWorkload) next() {
 	if len(s.c.calls) == 0 {
-		s.c.send(&call{kind: "sync", onReply: s.c.expect()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
+		s.c.send(&call{kind: "sync", onReply: s.c.expectOKOr()}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))
 	}
 }

@@ -44,7 +44,7 @@ func (w *World) fillDisk(s *server, r *rand.Rand) {
 	case 0:
 		s.removalCut = powerCut{armed: true, after: 1 + r.IntN(12), r: r}
 	case 1:
-		if s.up && s.disk.NewestSnapshot() != 0 && w.canLoseDirectory(s) {
+		if s.up && s.disk.NewestSnapshotIfIntact() != 0 && w.canLoseDirectory(s) {
 			if size, _ := s.fs.Stat(s.disk.NewestSnapshotFile()); size > 0 {
 				w.flipBit(s, s.disk.NewestSnapshotFile(), r.Int64N(size))
 			}
@@ -54,9 +54,9 @@ func (w *World) fillDisk(s *server, r *rand.Rand) {
 	w.sched.after(1_000_000+r.Int64N(6_000_000), func() { s.fs.SetCapacity(1 << 40) })
 }
 
-// stallPurge stalls the worker that reads the snapshot which stays. The log may go on in the meantime, but a flood must not take
-// the space of the next snapshot.
-func (s *server) stallPurge(verifier *task) {
+// stallVerifierAndCheckLog stalls the worker that reads the snapshot which stays. The log may go on in the meantime, but a flood
+// must not take the space of the next snapshot.
+func (s *server) stallVerifierAndCheckLog(verifier *task) {
 	us := s.w.params.smallDisks.verifyUs
 	before := s.disk.LogCounts().Bytes
 	verifier.stalledUntil = s.w.sched.now + us
@@ -68,17 +68,17 @@ func (s *server) stallPurge(verifier *task) {
 			s.w.fail("the log of server %d has grown by %d bytes during a removal, which is more than a segment", s.id, grown)
 		}
 	})
-	s.w.sched.after(us, s.continueSteps)
+	s.w.sched.after(us, s.retryStalledSteps)
 }
 
-// beforeFileRemoval is called before a file is removed. If that is a snapshot which the settings would keep, a later one must be
+// checkSnapshotRemoval is called before a file is removed. If that is a snapshot which the settings would keep, a later one must be
 // good (rule keep-good-snapshots).
-func (s *server) beforeFileRemoval(name string) {
+func (s *server) checkSnapshotRemoval(name string) {
 	z, isSnapshot := snapshot.ParseName(path.Base(name))
-	if !isSnapshot || !s.w.params.smallDisks.watched || s.newerSnapshots(z) >= snapshotsKept {
+	if !isSnapshot || !s.w.params.smallDisks.watched || s.countSnapshotsAfter(z) >= snapshotsKept {
 		return
 	}
-	later, _ := snapshot.List(s.fs, "/data/snap") // newerSnapshots has checked for an error
+	later, _ := snapshot.List(s.fs, "/data/snap") // countSnapshotsAfter has checked for an error
 	if len(later) == 0 || later[0].Zxid == z || snapshot.Verify(s.fs, "/data/snap", path.Base(name)) != nil {
 		return // a snapshot that was never installed, or a damaged one
 	}

@@ -106,7 +106,7 @@ func newSmallDisks(seed uint64, sizes ...int64) (*World, *leaker) {
 func (l *leaker) finishLeak(t *testing.T) {
 	t.Helper()
 	w := l.c.w
-	require.True(t, w.awaitServing(w.servers, w.diskRand), w.err)
+	require.True(t, w.repairUntilServing(w.servers, w.diskRand), w.err)
 	w.run(3_000_000)
 	for _, s := range w.servers {
 		for i := range l.exists {
@@ -174,17 +174,17 @@ func TestAFullDiskKeepsTheLastGoodSnapshot(t *testing.T) {
 	w, l := newSmallDisks(1, 400)
 	s := w.servers[0]
 	l.do(t, wire.OpCreate, "a tree", func() bool { return l.written > 20 })
-	l.do(t, wire.OpSetData, "two snapshots", func() bool { return s.newerSnapshots(0) == 2 })
+	l.do(t, wire.OpSetData, "two snapshots", func() bool { return s.countSnapshotsAfter(0) == 2 })
 	l.op = wire.OpSetData
 	for scrubs := s.engine.Counters.Scrubs.Load(); scrubs == s.engine.Counters.Scrubs.Load() || s.writesSnapshot(); {
 		w.run(1_000)
 	}
-	require.Equal(t, 2, s.newerSnapshots(0))
+	require.Equal(t, 2, s.countSnapshotsAfter(0))
 	w.faulty = true
 	w.flipBit(s, s.disk.NewestSnapshotFile(), 560)
 	s.fs.SetCapacity(s.fs.UsedBytes())
 	l.do(t, wire.OpSetData, "a full disk", s.engine.WaitsForDiskSpace)
-	w.crash(s, w.diskRand)
+	w.crashAndRestart(s, w.diskRand)
 	s.fs.SetCapacity(1 << 30)
 	w.faulty = false
 	l.finishLeak(t)
@@ -238,11 +238,11 @@ func TestAFloodDuringARemovalLeavesSpaceForTheSnapshot(t *testing.T) {
 func TestAStalledReaderGivesUpARemovedSnapshot(t *testing.T) {
 	for name, open := range map[string]func(*testing.T, *server){
 		"a transfer": func(t *testing.T, s *server) {
-			_, _, err := s.disk.OpenSnapshot()
+			_, _, err := s.disk.OpenNewestSnapshot()
 			require.NoError(t, err)
 		},
 		"a scrub": func(t *testing.T, s *server) {
-			_, done := s.disk.ScrubSnapshot(s.disk.NewestSnapshot()).Step()
+			_, done := s.disk.ScrubSnapshot(s.disk.NewestSnapshotIfIntact()).Step()
 			require.False(t, done)
 		},
 	} {
@@ -281,10 +281,10 @@ func TestALargerDiskCuresOneThatIsFullOfLog(t *testing.T) {
 			s := w.servers[0]
 			l.fillWithLog(t, s)
 			if restarts {
-				w.crash(s, w.diskRand)
+				w.crashAndRestart(s, w.diskRand)
 			}
 			s.fs.SetCapacity(2 * s.fs.Capacity())
-			require.True(t, w.awaitServing(w.servers, w.diskRand), w.err)
+			require.True(t, w.repairUntilServing(w.servers, w.diskRand), w.err)
 			l.do(t, wire.OpSetData, "writes on the larger disk", func() bool { return l.written > 900 })
 			require.Zero(t, s.incarnation, "the server needed a new data directory")
 			l.finishLeak(t)

@@ -93,7 +93,7 @@ func (sock *socket) Step() worker.Next {
 			sock.c.w.check.abandoned[request{sock.s.id, sock.conn.ID()}] = true
 		}
 		sock.readFrom = true
-		b := sock.conn.Buffer()
+		b := sock.conn.ReceiveBuffer()
 		if sock.closed {
 			sock.conn.Received(0, errBroken)
 		} else if n := copy(b, sock.toServer); n > 0 {
@@ -104,7 +104,7 @@ func (sock *socket) Step() worker.Next {
 		}
 	}
 	next := sock.conn.Step()
-	sock.checkPause(next)
+	sock.checkAndRecordPause(next)
 	switch next.State {
 	case worker.Input:
 		sock.awaitsInput = true
@@ -197,7 +197,7 @@ func (sock *socket) freeReceiveBuffer(n int) {
 	}
 }
 
-func (sock *socket) CloseWrite() { sock.end() }
+func (sock *socket) CloseWrite() { sock.closeServerWriteSide() }
 
 func (sock *socket) HungUp() bool { return sock.hungUp }
 
@@ -222,7 +222,7 @@ func (sock *socket) stopReading(us int64) {
 func (sock *socket) closeAtServer() {
 	sock.closed = true
 	sock.reset = sock.undelivered > 0
-	sock.end()
+	sock.closeServerWriteSide()
 }
 
 // Forward simulates forwarding the client to the cluster that is in charge. That always fails, because the other
@@ -244,7 +244,7 @@ func (sock *socket) Close() {
 	}
 }
 
-func (sock *socket) end() {
+func (sock *socket) closeServerWriteSide() {
 	if sock.ended {
 		return
 	}

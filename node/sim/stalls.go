@@ -30,7 +30,7 @@ func (w *World) stallWorker(s *server, r *rand.Rand) {
 		w.trace("the connection of client %d to server %d stalls", sock.c.n, s.id)
 		sock.task.stalledUntil = w.sched.now + us
 		sock.stallEnds = sock.task.stalledUntil
-		w.sched.after(us, s.continueSteps)
+		w.sched.after(us, s.retryStalledSteps)
 	}
 }
 
@@ -57,7 +57,7 @@ func (s *server) stall(name string, us int64) {
 		s.stalls.until = make(map[string]int64)
 	}
 	s.stalls.until[name] = max(s.stalls.until[name], s.w.sched.now+us)
-	s.w.sched.after(us, s.continueSteps)
+	s.w.sched.after(us, s.retryStalledSteps)
 }
 
 // endStalls lets all workers of the server run again.
@@ -67,11 +67,11 @@ func (s *server) endStalls() {
 		sock.task.stalledUntil = 0
 		sock.stallEnds = min(sock.stallEnds, s.w.sched.now)
 	}
-	s.continueSteps()
+	s.retryStalledSteps()
 }
 
-// continueSteps tries the waiting steps again. Those whose stall goes on will wait again.
-func (s *server) continueSteps() {
+// retryStalledSteps tries the waiting steps again. Those whose stall goes on will wait again.
+func (s *server) retryStalledSteps() {
 	steps := s.stalls.steps
 	s.stalls.steps = nil
 	for _, do := range steps {

@@ -81,20 +81,20 @@ func (t *tenant) begin() {
 	if t.created > 0 { // its area exists
 		t.trespasses = t.c.w.faulty && t.oneIn(3)
 		if t.oneIn(4) {
-			t.prepare()
+			t.createFixturesThenWatch()
 			return
 		}
 	}
 	if t.trespasses {
 		team = t.oneOf(teams)
 	}
-	t.sendToken(team, credentialsOf(team).Begin(), []byte{})
+	t.continueSASLLogin(team, credentialsOf(team).Begin(), []byte{})
 }
 
 // sendExpectingSuccess sends a request that must succeed.
 func (t *tenant) sendExpectingSuccess(kind string, op wire.OpCode, body []byte, then func(*wire.Reader)) {
 	t.c.send(&call{kind: kind, onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-		t.c.expect()(q, h, r)
+		t.c.expectOKOr()(q, h, r)
 		then(r)
 	}}, op, body)
 }
@@ -104,27 +104,27 @@ func (t *tenant) logInWithDigest(user string) {
 	t.sendExpectingSuccess(loggingIn, wire.OpAuth, packet.Append(nil), func(*wire.Reader) { t.users = append(t.users, user) })
 }
 
-func (t *tenant) sendToken(user string, login sasl.ClientConversation, token []byte) {
+func (t *tenant) continueSASLLogin(user string, login sasl.ClientConversation, token []byte) {
 	t.sendExpectingSuccess(loggingIn, wire.OpSASL, (&wire.SASLToken{Token: token}).Append(nil), func(r *wire.Reader) {
 		switch next, done, err := login.Respond(r.Buffer()); {
 		case err != nil:
 			t.c.w.fail("client %d cannot log in: %v", t.c.n, err)
 		case done:
 			t.users = append(t.users, user)
-			t.prepare()
+			t.createFixturesThenWatch()
 		default:
-			t.sendToken(user, login, next)
+			t.continueSASLLogin(user, login, next)
 		}
 	})
 }
 
-// prepare creates the fixtures that may be missing, and then sets the watches.
-func (t *tenant) prepare() {
+// createFixturesThenWatch creates the fixtures that may be missing, and then sets the watches.
+func (t *tenant) createFixturesThenWatch() {
 	if fixtures := t.fixtures(); t.created < len(fixtures) {
 		t.c.send(&call{kind: "make", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-			t.c.expect(wire.ErrNodeExists)(q, h, r)
+			t.c.expectOKOr(wire.ErrNodeExists)(q, h, r)
 			t.created++
-			t.prepare()
+			t.createFixturesThenWatch()
 		}}, wire.OpCreate, fixtures[t.created].Append(nil))
 		return
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func (t *tenant) requests() []func() {
-	return []func(){t.read, t.write, t.writeACL, t.askWhoAmI, t.exceedQuota, t.useContainer, t.createWithTTL}
+	return []func(){t.read, t.write, t.writeACL, t.checkWhoAmI, t.writeAtOrOverQuota, t.useContainer, t.createWithTTL}
 }
 
 func (t *tenant) next() {
@@ -23,9 +23,9 @@ func (t *tenant) randomPath() string {
 	return t.oneOf(append(t.areasInUse(), vaults+t.oneOf(teams), vaults+t.oneOf(digestUsers)))
 }
 
-// use sends a request for path, which is a team's area or a user's vault. The request must succeed if and only if
+// sendAndCheckAccess sends a request for path, which is a team's area or a user's vault. The request must succeed if and only if
 // mayUse allows it.
-func (t *tenant) use(path string, op wire.OpCode, body []byte, onSuccess func(*wire.Reader)) {
+func (t *tenant) sendAndCheckAccess(path string, op wire.OpCode, body []byte, onSuccess func(*wire.Reader)) {
 	t.c.send(&call{kind: op.String(), onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
 		isArea := strings.HasPrefix(path, areas)
 		switch {
@@ -42,7 +42,7 @@ func (t *tenant) use(path string, op wire.OpCode, body []byte, onSuccess func(*w
 
 func (t *tenant) read() {
 	path := t.randomPath()
-	t.use(path, wire.OpGetData, getBody(path, false), func(r *wire.Reader) {
+	t.sendAndCheckAccess(path, wire.OpGetData, encodePathWatchRequest(path, false), func(r *wire.Reader) {
 		r.Buffer()
 		t.checkVersion(path, r)
 	})
@@ -51,7 +51,7 @@ func (t *tenant) read() {
 func (t *tenant) write() {
 	path := t.randomPath()
 	set := wire.SetDataRequest{Path: []byte(path), Data: make([]byte, t.c.w.clientRand.IntN(400)), Version: -1}
-	t.use(path, wire.OpSetData, set.Append(nil), func(r *wire.Reader) { t.checkVersion(path, r) })
+	t.sendAndCheckAccess(path, wire.OpSetData, set.Append(nil), func(r *wire.Reader) { t.checkVersion(path, r) })
 }
 
 // checkVersion checks that the tenant has got one event for each change that it may see.
@@ -67,10 +67,10 @@ func (t *tenant) checkVersion(path string, r *wire.Reader) {
 func (t *tenant) writeACL() {
 	user := t.oneOf(slices.Concat(teams, digestUsers))
 	set := wire.SetACLRequest{Path: []byte(vaults + user), ACL: aclOf(user), Version: -1}
-	t.use(vaults+user, wire.OpSetACL, set.Append(nil), func(*wire.Reader) {})
+	t.sendAndCheckAccess(vaults+user, wire.OpSetACL, set.Append(nil), func(*wire.Reader) {})
 }
 
-func (t *tenant) askWhoAmI() {
+func (t *tenant) checkWhoAmI() {
 	t.sendExpectingSuccess("whoAmI", wire.OpWhoAmI, nil, func(r *wire.Reader) {
 		var users []string
 		for range r.Int() {
@@ -86,7 +86,7 @@ func (t *tenant) askWhoAmI() {
 	})
 }
 
-func (t *tenant) exceedQuota() {
+func (t *tenant) writeAtOrOverQuota() {
 	length, want := quotaBytes, wire.OK
 	if t.oneIn(2) {
 		length, want = quotaBytes+1, wire.ErrQuotaExceeded
@@ -104,9 +104,9 @@ func (t *tenant) useContainer() {
 	path := fmt.Sprintf("/container-%d-%d", t.c.n, t.c.xid)
 	container := wire.CreateRequest{Path: []byte(path), ACL: openACL, Flags: wire.FlagContainer}
 	child := wire.CreateRequest{Path: []byte(path + "/child"), ACL: openACL}
-	t.c.send(&call{kind: "container", onReply: t.c.expect()}, wire.OpCreateContainer, container.Append(nil))
+	t.c.send(&call{kind: "container", onReply: t.c.expectOKOr()}, wire.OpCreateContainer, container.Append(nil))
 	t.sendExpectingSuccess("child", wire.OpCreate2, child.Append(nil), func(*wire.Reader) {
-		t.c.send(&call{kind: "delete", onReply: t.c.expect()}, wire.OpDelete, (&wire.PathVersionRequest{Path: child.Path}).Append(nil))
+		t.c.send(&call{kind: "delete", onReply: t.c.expectOKOr()}, wire.OpDelete, (&wire.PathVersionRequest{Path: child.Path}).Append(nil))
 	})
 }
 
@@ -117,5 +117,5 @@ func (t *tenant) createWithTTL() {
 		Flags: wire.FlagTTL,
 		TTLMs: 200,
 	}
-	t.c.send(&call{kind: "create with a TTL", onReply: t.c.expect()}, wire.OpCreateTTL, create.AppendTTL(nil))
+	t.c.send(&call{kind: "create with a TTL", onReply: t.c.expectOKOr()}, wire.OpCreateTTL, create.AppendTTL(nil))
 }

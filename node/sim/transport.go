@@ -109,7 +109,7 @@ func hello(o *server, how connectionKind) peer.Hello {
 		Removed:     o.engine.WasRemoved(),
 		Cluster:     o.disk.Identity().ClusterID,
 		Server:      o.id,
-		Incarnation: zab.Incarnation(o.identity()),
+		Incarnation: zab.Incarnation(o.dataDirIncarnation()),
 		TableHash:   o.tableHash(),
 		TableText:   tableText,
 		Progress:    o.engine.DurableProgress(),
@@ -146,15 +146,15 @@ func (t *transport) checkHello(o *server, h *peer.Hello) error {
 	}
 	t.s.engine.OnPeerHello(*h)
 	if h.Refused == nil {
-		t.s.checkAccepted(o)
+		t.s.checkPeerIsNotDiskCopy(o)
 	}
 	return h.Refused
 }
 
-// acceptsFrom reports whether messages from another server are accepted. If there was no handshake yet,
+// handshakeIfNeeded reports whether messages from another server are accepted. If there was no handshake yet,
 // it does one.
-func (t *transport) acceptsFrom(from *server, address string) bool {
-	have, now := t.connected[from.id], greetedPeer{from, from.run, zab.Incarnation(from.identity()), address}
+func (t *transport) handshakeIfNeeded(from *server, address string) bool {
+	have, now := t.connected[from.id], greetedPeer{from, from.run, zab.Incarnation(from.dataDirIncarnation()), address}
 	if have == now {
 		return true
 	}
@@ -207,8 +207,8 @@ func (t *transport) SendElection(to zxid.ServerID, sent *election.Message) {
 	run := s.run
 	for range copies {
 		target.later(n.electionDelay(s, target), func() {
-			if s.up && s.run == run && !n.twins.areSeparated(s, target) && target.transport.acceptsFrom(s, address) && !silent {
-				target.noteProgress(s, m.Last)
+			if s.up && s.run == run && !n.twins.areSeparated(s, target) && target.transport.handshakeIfNeeded(s, address) && !silent {
+				target.noteVoterLastZxid(s, m.Last)
 				target.engine.ElectionMessage(&m)
 			}
 		})
@@ -224,7 +224,7 @@ func (t *transport) Send(id zab.LinkID, messages []zab.Message) {
 			m.Format = 0
 		}
 		if l := n.links[id]; l != nil && !t.s.isCopy {
-			n.w.check.checkSend(t.s, l, &m)
+			n.w.check.checkClaimsAreDurable(t.s, l, &m)
 			if l.skip && len(m.Runs) > 0 {
 				l.skip, l.skipped = false, true
 				n.w.trace("records from server %d are lost", t.s.id)
@@ -308,7 +308,7 @@ func (s *server) receiveSnapshot(from *server, id zab.LinkID, z zxid.Zxid, b []b
 		return
 	}
 	s.w.trace("server %d: snapshot %s from server %d: %v", s.id, z, from.id, err)
-	if !from.damaged && !s.damaged && !s.failSyncs && !vfs.IsExhausted(err) {
+	if !from.damaged && !s.damaged && !s.failSyncs && !vfs.IsOutOfResources(err) {
 		s.w.fail("server %d: snapshot %s from server %d: %v", s.id, z, from.id, err)
 	}
 	s.failSyncs = false
@@ -341,7 +341,7 @@ func (n *network) acceptedIncarnation(a, b *server) zab.Incarnation {
 
 // connect opens a connection from follower a to the leader_port of b.
 func (n *network) connect(a, b *server) {
-	n.w.check.checkFollow(a, b)
+	n.w.check.checkNoOutsiderFollows(a, b)
 	n.nextLink++
 	l := &simLink{
 		id:           n.nextLink,
@@ -349,18 +349,18 @@ func (n *network) connect(a, b *server) {
 		b:            b,
 		aRun:         a.run,
 		bRun:         b.run,
-		aIncarnation: zab.Incarnation(a.identity()),
-		bIncarnation: zab.Incarnation(b.identity()),
+		aIncarnation: zab.Incarnation(a.dataDirIncarnation()),
+		bIncarnation: zab.Incarnation(b.dataDirIncarnation()),
 	}
 	n.links[l.id] = l
 	n.order = append(n.order, l.id)
-	n.open(l, a)
+	n.announceLinkUp(l, a)
 	l.lastToA = n.w.sched.now + 2*n.w.conditions.oneWayUs[direction{a.id, b.id}] - 1 // the reply to a's hello
-	n.open(l, b)
+	n.announceLinkUp(l, b)
 }
 
-// open tells the other end of a new link that s is there.
-func (n *network) open(l *simLink, s *server) {
+// announceLinkUp tells the other end of a new link that s is there.
+func (n *network) announceLinkUp(l *simLink, s *server) {
 	introduced := handshakeRecord{link: l, from: s, run: s.run, tables: s.tableHashes()}
 	n.deliver(s, l.id, opening, 0, func(to *server, _ *simLink) {
 		n.w.check.noteHandshake(to, introduced)

@@ -58,8 +58,8 @@ func (c changes) firstTrigger(w watch) zxid.Zxid {
 	return list[i]
 }
 
-// watch notes a watch that a read has set. A client has each watch only once.
-func (c *client) watch(w watch) {
+// rememberWatch notes a watch that a read has set. A client has each watch only once.
+func (c *client) rememberWatch(w watch) {
 	if c.findWatch(w.path) < 0 {
 		c.watches = append(c.watches, w)
 	}
@@ -78,10 +78,10 @@ func (c *client) watchSharedZnodes() {
 			op = wire.OpGetChildren
 		}
 		c.send(&call{kind: "watch", onReply: func(q *call, h wire.ReplyHeader, r *wire.Reader) {
-			c.expect()(q, h, r)
+			c.expectOKOr()(q, h, r)
 			w.since = zxid.Zxid(h.Zxid)
-			c.watch(w)
-		}}, op, getBody(w.path, true))
+			c.rememberWatch(w)
+		}}, op, encodePathWatchRequest(w.path, true))
 	}
 }
 
@@ -98,16 +98,16 @@ func (c *client) renewWatches() {
 		} else {
 			packet.Data = wire.NewStrings(w.path)
 		}
-		c.send(&call{kind: renewal, onReply: c.expect()}, wire.OpSetWatches, packet.Append(nil))
+		c.send(&call{kind: renewal, onReply: c.expectOKOr()}, wire.OpSetWatches, packet.Append(nil))
 	}
 	if c.counterWatch.set {
 		packet := wire.SetWatches{RelativeZxid: seen, Persistent: wire.NewStrings("/shared")}
-		c.send(&call{kind: renewal, onReply: c.expect()}, wire.OpSetWatches2, packet.AppendPersistent(nil))
+		c.send(&call{kind: renewal, onReply: c.expectOKOr()}, wire.OpSetWatches2, packet.AppendPersistent(nil))
 	}
 }
 
-// checkEventsThrough checks the zxid of the reply to q against the watches that have not fired.
-func (c *client) checkEventsThrough(z zxid.Zxid, q *call) {
+// checkNoMissedWatchEvents checks the zxid of the reply to q against the watches that have not fired.
+func (c *client) checkNoMissedWatchEvents(z zxid.Zxid, q *call) {
 	for _, w := range c.watches {
 		if change := c.w.changes.firstTrigger(w); change != 0 && change <= z {
 			c.w.fail("client %d gets the reply to a %s as of %s, but has no event for the change of %s in %s (events-before-zxids)",

@@ -131,17 +131,17 @@ func Run(seed uint64, o Options) Result {
 	if w.params.tenants.present {
 		w.startTenants()
 	}
-	w.maybeSwitchFormat()
+	w.maybeStartFormatUpgrade()
 	w.maybeStartBackup()
 	if w.params.sidecars.resultBytes > 0 {
-		w.startSidecars()
+		w.assignSidecars()
 	}
 	if w.mode == Lasting {
 		w.runWithoutFaults()
 	}
 	w.faulty = true
 	w.schedulePlan(o.Keep)
-	w.startMode()
+	w.startModeSpecificFaults()
 	w.run(w.params.faultyUs)
 	w.endFaultsAndCheckRecovery()
 	res := Result{
@@ -225,12 +225,12 @@ func (w *World) newConnectingClient(n int, address string) *client {
 		c.timeoutMs = longSessionMs
 	}
 	w.sched.after(int64(n)*1000, c.doNextAction)
-	w.sched.after(int64(n)*1000, c.ping)
+	w.sched.after(int64(n)*1000, c.pingPeriodically)
 	return c
 }
 
-// startMode starts what is special to the mode.
-func (w *World) startMode() {
+// startModeSpecificFaults starts what is special to the mode.
+func (w *World) startModeSpecificFaults() {
 	switch w.mode {
 	case Oracle:
 		w.network.dead[electionPort] = true
@@ -246,13 +246,13 @@ func (w *World) everySecond() {
 	w.inviteNonMembers()
 	for _, s := range w.servers {
 		s.rewriteTable()
-		w.checkDamageRepaired(s)
+		w.verifyFilesOnceScrubbed(s)
 		if s.up {
 			s.disk.MeasureFreeSpace()
 		}
 	}
 	w.check.checkEphemerals()
-	w.check.checkConnections()
+	w.check.checkMovedSessionConnsClosed()
 	w.check.checkPausesEnd()
 	w.check.checkSilentSessionsExpire()
 	w.check.checkOlderCopiesRefused()

@@ -186,8 +186,8 @@ type Answer struct {
 	Kind  string `json:"kind,omitempty"` // the text of ErrNotOperator or ErrNotFound
 }
 
-// Complete reports whether every server has done its part.
-func (a *Answer) Complete() bool {
+// AllServersSucceeded reports whether every server has done its part.
+func (a *Answer) AllServersSucceeded() bool {
 	return !slices.ContainsFunc(a.Servers, func(s ServerState) bool { return s.Problem != "" })
 }
 

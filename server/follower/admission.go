@@ -25,8 +25,8 @@ const findLeaderTimeout = time.Minute
 // certificateRefusal is in the texts with which crypto/tls refuses a certificate on either side. A remote alert has no type.
 const certificateRefusal = "certificate"
 
-// admission describes how a Follower waits for a leader that accepts it.
-type admission struct {
+// admissionWaiter describes how a Follower waits for a leader that accepts it.
+type admissionWaiter struct {
 	granted   func() bool
 	whenSlow  func() error        // called once after reachTimeout; an error ends the wait
 	whenLate  func() error        // called once if the wait takes longer than an election; an error ends the wait
@@ -39,7 +39,7 @@ type admission struct {
 }
 
 // await returns nil once a leader has admitted the follower.
-func (a admission) await(ctx context.Context) error {
+func (a admissionWaiter) await(ctx context.Context) error {
 	var slow, late, warned bool
 	for began := time.Now(); !a.granted(); time.Sleep(pollEvery) {
 		if ctx.Err() != nil {
@@ -82,7 +82,7 @@ func (a admission) await(ctx context.Context) error {
 
 // warnOfCertificate reports whether it has warned of a refused certificate. That does not end the wait, because the
 // certificate may be that of a server which will not lead.
-func (a admission) warnOfCertificate() bool {
+func (a admissionWaiter) warnOfCertificate() bool {
 	why := a.why()
 	if !strings.Contains(why, certificateRefusal) {
 		return false
@@ -93,7 +93,7 @@ func (a admission) warnOfCertificate() bool {
 
 // withAdvice returns the given reason, followed by what the user should check. The reason is usually empty, because a
 // firewall or NAT drops connections silently.
-func (a admission) withAdvice(why string) string {
+func (a admissionWaiter) withAdvice(why string) string {
 	advice := "check that this machine can connect to the leader's two ports for servers, and what its log says. " +
 		"A backup with --data on a member's machine needs no connection"
 	if strings.Contains(why, certificateRefusal) {
@@ -106,8 +106,8 @@ func (a admission) withAdvice(why string) string {
 	return why + "; " + advice
 }
 
-// whyNotAdmitted asks the follower in this process why its connections fail.
-func whyNotAdmitted(ctx context.Context, self client.Dialer) *wire.ServerStatus {
+// queryOwnStatus asks the follower in this process why its connections fail.
+func queryOwnStatus(ctx context.Context, self client.Dialer) *wire.ServerStatus {
 	ctx, cancel := context.WithTimeout(ctx, remote.AskTime)
 	defer cancel()
 	status, err := client.Status(ctx, self, remote.ThisProcess)

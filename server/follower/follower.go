@@ -57,13 +57,13 @@ func Start(ctx context.Context, r Request) (_ *Follower, err error) {
 	}
 	o, err := r.nodeOptions(ctx, f.contact, f.lease)
 	if err == nil {
-		f.Node, err = open(*o, f.contact)
+		f.Node, err = openFollowerNode(*o, f.contact)
 	}
 	if err != nil {
 		f.endLease()
 		return nil, err
 	}
-	if err = f.admission(ctx, o, r.Errors).await(ctx); err == nil {
+	if err = f.newAdmissionWaiter(ctx, o, r.Errors).await(ctx); err == nil {
 		if r.OnAdmitted != nil {
 			r.OnAdmitted()
 		}
@@ -75,8 +75,8 @@ func Start(ctx context.Context, r Request) (_ *Follower, err error) {
 	return f, nil
 }
 
-// open takes a copy of the options, because others take a DialPeer to mean that the servers use TLS.
-func open(o node.Options, contact *join.Seed) (*node.Node, error) {
+// openFollowerNode takes a copy of the options, because others take a DialPeer to mean that the servers use TLS.
+func openFollowerNode(o node.Options, contact *join.Seed) (*node.Node, error) {
 	if err := datadirs.EnsureParent(o.DataDir); err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func open(o node.Options, contact *join.Seed) (*node.Node, error) {
 	return node.Open(o)
 }
 
-func (f *Follower) admission(ctx context.Context, o *node.Options, warnings io.Writer) admission {
+func (f *Follower) newAdmissionWaiter(ctx context.Context, o *node.Options, warnings io.Writer) admissionWaiter {
 	whenLate := func() error {
 		if err := f.contact.CheckNoOtherClusterSeen(); err != nil {
 			return err
@@ -95,12 +95,12 @@ func (f *Follower) admission(ctx context.Context, o *node.Options, warnings io.W
 	if f.lease != nil {
 		uninvited = f.lease.Denied
 	}
-	return admission{
+	return admissionWaiter{
 		granted:   f.AdmittedByLeader,
 		whenSlow:  func() error { return checkPeerPortsReachable(ctx, f.contact.Cluster, o) },
 		whenLate:  whenLate,
-		why:       func() string { return whyNotAdmitted(ctx, f.DialInternal).Why },
-		refusal:   func() refusal.Code { return refusal.Code(whyNotAdmitted(ctx, f.DialInternal).Refusal) },
+		why:       func() string { return queryOwnStatus(ctx, f.DialInternal).Why },
+		refusal:   func() refusal.Code { return refusal.Code(queryOwnStatus(ctx, f.DialInternal).Refusal) },
 		warn:      func(text string) { _, _ = fmt.Fprintln(warnings, "warning:", wording.PrintableLine(text)) },
 		address:   o.OwnMember().ElectionAddress,
 		uninvited: uninvited,
@@ -128,7 +128,7 @@ func (f *Follower) awaitAcknowledgedWrites(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
-	go func() { stop(f.awaitFailure(ctx)) }()
+	go func() { stop(f.awaitExitOrFullDisk(ctx)) }()
 	session, err := remote.DialSelf(ctx, f.Node.DialInternal, client.Options{ReadOnly: true})
 	if err != nil {
 		return fmt.Errorf("the follower does not get the cluster's data: %w", errors.Join(err, context.Cause(ctx)))

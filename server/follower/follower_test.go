@@ -20,8 +20,8 @@ import (
 )
 
 // neverAdmitted is the admission of a follower without an invitation.
-func neverAdmitted(why string) admission {
-	return admission{
+func neverAdmitted(why string) admissionWaiter {
+	return admissionWaiter{
 		granted:   func() bool { return false },
 		whenSlow:  func() error { return nil },
 		whenLate:  func() error { return nil },
@@ -51,7 +51,7 @@ func TestFollowerSaysWhyItGivesUp(t *testing.T) {
 	tunnelled := neverAdmitted("")
 	tunnelled.whenSlow = func() error { return ErrOnlyClientPort }
 	for _, c := range []struct {
-		admission admission
+		admission admissionWaiter
 		after     time.Duration
 		want      string
 	}{
@@ -118,9 +118,9 @@ func TestFollowerIsAskedWhyItIsNotAdmitted(t *testing.T) {
 	follower := clienttest.New()
 	t.Cleanup(follower.Close)
 	follower.Word("self", `{"why":"bad certificate"}`)
-	require.Equal(t, "bad certificate", whyNotAdmitted(t.Context(), follower.Dial).Why)
+	require.Equal(t, "bad certificate", queryOwnStatus(t.Context(), follower.Dial).Why)
 	follower.Word("self", "no status")
-	require.Equal(t, "it does not answer", whyNotAdmitted(t.Context(), follower.Dial).Why)
+	require.Equal(t, "it does not answer", queryOwnStatus(t.Context(), follower.Dial).Why)
 }
 
 func listenLoopback(t *testing.T) net.Listener {

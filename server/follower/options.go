@@ -41,19 +41,19 @@ func (r Request) nodeOptions(ctx context.Context, contact *join.Seed, granted *p
 	console := zerolog.ConsoleWriter{Out: r.Errors, NoColor: true, TimeFormat: time.RFC3339}
 	log := zerolog.New(console).Level(zerolog.ErrorLevel).With().Timestamp().Logger()
 	o := nodeoptions.FromConfig(c, t, log)
-	nodeoptions.StartAsNonMember(&o)
+	nodeoptions.ConfigureAsNonMember(&o)
 	o.Transient = true
 	o.CheckHello = contact.CheckHello
 	o.PeerLogin = r.Login
-	o.Realms = realms.Settings{Mode: nodeoptions.Realms(&c.SASL).Mode} // it serves no clients, so it may follow any cluster
+	o.Realms = realms.Settings{Mode: nodeoptions.KerberosNameSettings(&c.SASL).Mode} // it serves no clients, so it may follow any cluster
 	if o.Auth, err = nodeoptions.AuthOptions(c); err != nil {
 		return nil, err
 	}
-	if o.Token, err = chooseToken(ctx, contact.Cluster, granted); err != nil {
+	if o.Token, err = obtainJoinToken(ctx, contact.Cluster, granted); err != nil {
 		return nil, err
 	}
 	keys := &encryption.Keys{Config: c, Log: log, Host: t.Row(c.ID).Host}
-	return &o, keys.Apply(&o, t)
+	return &o, keys.ConfigureNodeTLS(&o, t)
 }
 
 // completeSettings adds the request's directory and keys to the default settings.
@@ -76,23 +76,23 @@ func (r Request) completeSettings(c *config.Config, t *config.Table) (err error)
 
 // table returns the node table with the cluster's members and the follower.
 func (r Request) table(ctx context.Context, id uint32, contact *remote.Self) (*config.Table, error) {
-	host, err := r.host(ctx, contact)
+	host, err := r.ownHostForCluster(ctx, contact)
 	if err != nil {
 		return nil, err
 	}
 	// A row needs ports, although nothing listens at these, and no server dials them.
 	own := config.Row{ID: id, Host: host, ElectionPort: 1, LeaderPort: 2, ClientPort: 3, Weight: 1}
-	place := join.Assignment{Own: own, Members: membersOf(ctx, contact)}
+	place := join.Assignment{Own: own, Members: dialableMembers(ctx, contact)}
 	return config.ParseTable("the members of "+contact.Address+" and this server", place.TableText())
 }
 
-// host returns the address by which the cluster knows this machine, and for which the follower
+// ownHostForCluster returns the address by which the cluster knows this machine, and for which the follower
 // looks for a certificate.
-func (r Request) host(ctx context.Context, contact *remote.Self) (string, error) {
+func (r Request) ownHostForCluster(ctx context.Context, contact *remote.Self) (string, error) {
 	if r.Host != "" {
 		return r.Host, nil
 	}
-	host, err := join.LocalHost(ctx, contact)
+	host, err := join.OutboundIP(ctx, contact)
 	if net.ParseIP(host).IsLoopback() { // the other members see another address
 		host = cmp.Or(hostOnThisMachine(contact), host)
 	}
@@ -119,15 +119,15 @@ func hostOnThisMachine(self *remote.Self) string {
 	return host
 }
 
-// chooseToken returns the user's token, or that of the lease. Without one, the follower invites itself like a server, because a
+// obtainJoinToken returns the user's token, or that of the lease. Without one, the follower invites itself like a server, because a
 // cluster that is a copy of another one, or has been handed over, allows no ephemeral znodes. It returns nil if that fails, too.
-func chooseToken(ctx context.Context, cluster remote.Cluster, granted *pull.Lease) (_ *replica.Token, err error) {
+func obtainJoinToken(ctx context.Context, cluster remote.Cluster, granted *pull.Lease) (_ *replica.Token, err error) {
 	text := os.Getenv(join.TokenVariable)
 	if granted != nil {
 		if granted.Token != nil {
 			return granted.Token, nil
 		}
-		if text, _, err = (join.GivenToken{}).ForFirstJoin(ctx, cluster); text == "" || err != nil {
+		if text, _, err = (join.GivenToken{}).ReadOrSelfInvite(ctx, cluster); text == "" || err != nil {
 			return nil, err
 		}
 	}

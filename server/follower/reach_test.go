@@ -23,10 +23,10 @@ func TestDetourIsOnlyForAMemberThatNeedsIt(t *testing.T) {
 	open := &wire.EnsembleServer{Host: "127.0.0.1", QuorumPort: port, ElectionPort: port}
 	closed := &wire.EnsembleServer{Host: "127.0.0.1"} // nothing listens on port 0
 
-	require.True(t, isReachableOnlyAtNamedHost(t.Context(), dialMember, open, closed))
-	require.False(t, isReachableOnlyAtNamedHost(t.Context(), dialMember, open, open))
-	require.False(t, isReachableOnlyAtNamedHost(t.Context(), dialMember, closed, open))
-	require.False(t, isReachableOnlyAtNamedHost(t.Context(), dialMember, closed, closed))
+	require.True(t, isReachableOnlyAtNamedHost(t.Context(), probePeerPorts, open, closed))
+	require.False(t, isReachableOnlyAtNamedHost(t.Context(), probePeerPorts, open, open))
+	require.False(t, isReachableOnlyAtNamedHost(t.Context(), probePeerPorts, closed, open))
+	require.False(t, isReachableOnlyAtNamedHost(t.Context(), probePeerPorts, closed, closed))
 }
 
 func TestNeedlessDetourDoesNotRunOutOfTime(t *testing.T) {

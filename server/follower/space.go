@@ -14,8 +14,8 @@ var errFollowerLacksSpace = fmt.Errorf("the follower cannot store the cluster's 
 // frees space when it abandons a snapshot or trims its log.
 const fullSecondsMax = 5
 
-// awaitFailure returns why the follower cannot catch up, or nil when ctx ends.
-func (f *Follower) awaitFailure(ctx context.Context) error {
+// awaitExitOrFullDisk returns why the follower cannot catch up, or nil when ctx ends.
+func (f *Follower) awaitExitOrFullDisk(ctx context.Context) error {
 	for fullSeconds := 0; fullSeconds < fullSecondsMax; {
 		select {
 		case <-f.Done():

@@ -16,12 +16,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/jvm"
 )
 
-// launchForCheck returns how the server of a zoo.cfg would be started. zabkeeper can be installed as a link named
+// predictLaunch returns how the server of a zoo.cfg would be started. zabkeeper can be installed as a link named
 // zkServer.sh. The check assumes that this link starts the server if $ZOOBINDIR names the link's directory, or if the
 // link is in ../bin as seen from the zoo.cfg. If neither holds, it assumes 'zabkeeper serve', which does not run
-// ZooKeeper's shell files, such as zkEnv.sh. In that case launchForCheck returns an error if those files require a login
+// ZooKeeper's shell files, such as zkEnv.sh. In that case predictLaunch returns an error if those files require a login
 // or a certificate that 'zabkeeper serve' would not require.
-func launchForCheck(ctx context.Context, zoocfg string, stderr io.Writer) (launch config.Launch, warnings config.Problems, err error) {
+func predictLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch config.Launch, warnings config.Problems, err error) {
 	zoocfg, _ = filepath.Abs(zoocfg) // a relative path would be looked up in the installation's directory
 	bin := os.Getenv("ZOOBINDIR")
 	byLink := bin != ""
@@ -40,7 +40,7 @@ func launchForCheck(ctx context.Context, zoocfg string, stderr io.Writer) (launc
 	if errors.Is(err, zkscripts.ErrOtherUser) {
 		warnings = config.Problems{{What: fmt.Sprintf("%v, so the shell files were only read, and zkServer.sh may find other settings", err),
 			Fix: "check again as the owner of the files, or as the server's user with ZOOBINDIR set to the directory of the link"}}
-		s, err = (&envLoader{invocation: inv}).find()
+		s, err = (&envLoader{invocation: inv}).findStartup()
 	}
 	if byLink && err == nil && inv.dir == "" { // in a check, ZOOCFGDIR stands for --config
 		err = inv.checkStartWithoutConfigArgument(ctx)
@@ -70,7 +70,7 @@ func (inv *invocation) startupForCheck(ctx context.Context, zoocfg string) (Star
 			return Startup{}, err
 		}
 	}
-	return inv.startup(ctx)
+	return inv.resolveStartup(ctx)
 }
 
 // checkStartWithoutConfigArgument returns the refusal that the server of inv.file gets from a plain 'zkServer.sh start', where
@@ -78,9 +78,9 @@ func (inv *invocation) startupForCheck(ctx context.Context, zoocfg string) (Star
 func (inv *invocation) checkStartWithoutConfigArgument(ctx context.Context) error {
 	unnamed := *inv
 	unnamed.file = ""
-	unnamed.stderr = io.Discard                          // the user has seen what the shell files print
-	read, _ := (&envLoader{invocation: &unnamed}).find() // even with an error, the result names the most likely file
-	if !hasOwnData(read.zoocfg) {
+	unnamed.stderr = io.Discard                                 // the user has seen what the shell files print
+	read, _ := (&envLoader{invocation: &unnamed}).findStartup() // even with an error, the result names the most likely file
+	if !hasZabkeeperData(read.zoocfg) {
 		return nil
 	}
 	_, err := unnamed.startupForCheck(ctx, read.zoocfg)
@@ -109,13 +109,13 @@ func Check(ctx context.Context, f server.Flags, o server.CheckOptions, stderr io
 	// Skip this with --staged, because a shell would run the files that are installed on this machine, and not the
 	// staged ones.
 	if f.ZooCfg != "" && !o.TextOnly && o.Staged == nil {
-		if o.Launch, found.Warnings, err = launchForCheck(ctx, f.ZooCfg, stderr); err != nil {
+		if o.Launch, found.Warnings, err = predictLaunch(ctx, f.ZooCfg, stderr); err != nil {
 			return found, err
 		}
 		found.ZooKeeper = jvm.FindZooKeeper(f.ZooCfg)
 		if found.ZooKeeper != nil {
 			checked := Startup{zoocfg: f.ZooCfg, launch: o.Launch}
-			found.Warnings = append(found.Warnings, compareWithRunning(checked, found.ZooKeeper)...)
+			found.Warnings = append(found.Warnings, warnOfLostJVMSettings(checked, found.ZooKeeper)...)
 			unmet = unsupportedJavaOptions(checked, found.ZooKeeper)
 			found.Warnings = slices.DeleteFunc(found.Warnings, func(w config.Problem) bool { // they advise copying the option
 				return slices.ContainsFunc(unmet, func(u config.Problem) bool { return u.Value == w.Value })
@@ -123,7 +123,7 @@ func Check(ctx context.Context, f server.Flags, o server.CheckOptions, stderr io
 			o.ZooKeeperCharset = found.ZooKeeper.Charset
 		}
 		if p, err := (server.Origin{Launch: o.Launch}).Resolve(f); err == nil { // Check reports the error
-			found.Start = new(p.InitialState())
+			found.Start = new(p.SummarizeStart())
 		}
 	}
 	var warnings config.Problems

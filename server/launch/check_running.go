@@ -14,11 +14,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/server/internal/jvm"
 )
 
-// compareWithRunning compares the checked server with the ZooKeeper process that runs with the same zoo.cfg, and warns
+// warnOfLostJVMSettings compares the checked server with the ZooKeeper process that runs with the same zoo.cfg, and warns
 // about settings that the checked server would lose. Only the running process shows the options that a service's
 // command line or a wrapper script adds. packaging/check-service recognizes these warnings by the words "the running
 // ZooKeeper".
-func compareWithRunning(checked Startup, running *jvm.Process) (warnings config.Problems) {
+func warnOfLostJVMSettings(checked Startup, running *jvm.Process) (warnings config.Problems) {
 	if running.User != os.Geteuid() {
 		warnings = append(warnings, config.Problem{
 			What: fmt.Sprintf("the running ZooKeeper has the user %s, but this check runs as %s",
@@ -54,12 +54,12 @@ func compareWithRunning(checked Startup, running *jvm.Process) (warnings config.
 // effect in zabkeeper are returned separately. Copying such an option would not help, so those warnings do not stop
 // packaging/check-service.
 func droppedJavaOptions(checked Startup, running *jvm.Process) (lost, withoutEffect config.Problems) {
-	ours, err := checked.settings()
+	ours, err := checked.javaOptions()
 	if err != nil { // the check reports it
 		return nil, nil
 	}
 	launch := config.Launch{Variables: running.Options, Sourced: true}
-	theirs, _ := Startup{zoocfg: checked.zoocfg, launch: launch}.settings() // it skips files that it cannot read
+	theirs, _ := Startup{zoocfg: checked.zoocfg, launch: launch}.javaOptions() // it skips files that it cannot read
 	variable := "SERVER_JVMFLAGS"
 	if filepath.Ext(checked.zoocfg) == ".properties" {
 		variable = "KAFKA_OPTS"

@@ -17,7 +17,7 @@ func TestOnlyOptionsWithAnEffectStopAMove(t *testing.T) {
 	require.NoError(t, os.WriteFile(zoocfg, []byte("clientPort=2181\n"), 0o600))
 	warnings := func(option string) string {
 		running := &jvm.Process{User: os.Geteuid(), Options: map[string]string{"SERVER_JVMFLAGS": option}}
-		return compareWithRunning(Startup{zoocfg: zoocfg}, running).Error()
+		return warnOfLostJVMSettings(Startup{zoocfg: zoocfg}, running).Error()
 	}
 	require.Contains(t, warnings("-Dzookeeper.enforceQuota=true"), stops)
 	require.Contains(t, warnings("-Dzookeeper.forceSync=no"), "has no effect here")

@@ -17,15 +17,15 @@ import (
 // PrepareContainer makes a container ready for its server: it creates the volumes, becomes their
 // user, and writes the zoo.cfg that the variables describe.
 func PrepareContainer() (Startup, error) {
-	c, err := config.ChooseContainer(os.Environ(), containerFiles())
+	c, err := config.ChooseContainer(os.Environ(), containerFileAccess())
 	if err != nil {
 		return Startup{}, wrapAsMisconfigured(err)
 	}
-	if !zkscripts.InOwnImage() && !hasContainerEnvVars() {
+	if !zkscripts.InOwnImage() && !looksLikeContainer() {
 		return Startup{}, wrapAsMisconfigured(errors.New("this command is the entry point of the container image; " +
 			"to run a server here, use 'zabkeeper serve' or set the image's variables, such as ZOO_DATA_DIR"))
 	}
-	if err := prepareVolumes(c); err != nil {
+	if err := prepareVolumesAndDropRoot(c); err != nil {
 		// The images of Bitnami and Confluent need no Linux capabilities. An operator who comes from those images may
 		// therefore have dropped the capabilities that root needs to prepare the volumes.
 		if os.Getuid() == 0 && errors.Is(err, fs.ErrPermission) {
@@ -38,10 +38,10 @@ func PrepareContainer() (Startup, error) {
 	return s, writeContainerConfig(c, s.zoocfg)
 }
 
-// prepareVolumes creates the data and log directories. If this process is root in zabkeeper's own image, it changes
+// prepareVolumesAndDropRoot creates the data and log directories. If this process is root in zabkeeper's own image, it changes
 // their owner to the image's user, and switches to that user. Outside that image, the directories may belong to other
 // programs, so it changes no owner, and switches to the user only if that user already owns them.
-func prepareVolumes(c *config.Container) error {
+func prepareVolumesAndDropRoot(c *config.Container) error {
 	isRoot := os.Getuid() == 0
 	ownedByUser := true
 	for _, dir := range []string{c.Data, c.Log} {
@@ -117,7 +117,7 @@ func writeContainerConfig(c *config.Container, zoocfg string) error {
 // If the container has dropped its capabilities (cap_drop), root cannot
 // read the server's files. The process then switches to the user who owns them.
 func ContainerHealthTarget() (HealthTarget, error) {
-	c, err := config.RunningContainer(os.Environ(), containerFiles())
+	c, err := config.RunningContainer(os.Environ(), containerFileAccess())
 	if err != nil {
 		return HealthTarget{}, wrapAsMisconfigured(err)
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-func containerFiles() config.ContainerFiles {
-	files := config.ContainerFiles{Read: textfile.Read, Mounted: isMountPoint, Holds: server.HoldsData}
+func containerFileAccess() config.ContainerFiles {
+	files := config.ContainerFiles{Read: textfile.Read, Mounted: isMountPoint, Holds: server.DetectDataKinds}
 	if zkscripts.InOwnImage() {
 		files.Root = os.DirFS("/")
 	}
@@ -47,26 +47,26 @@ func containerEnvVars() (names []string) {
 	return names
 }
 
-func hasContainerEnvVars() bool { return os.Getpid() == 1 || len(containerEnvVars()) > 0 }
+func looksLikeContainer() bool { return os.Getpid() == 1 || len(containerEnvVars()) > 0 }
 
 // ScriptActsAsEntrypoint decides whether zkServer.sh, called without a file or directory, acts as a container image's entry
 // point, which takes its settings from environment variables. An existing zoo.cfg normally takes precedence over the
 // variables. It does not if an earlier version ran the server from the variables, so that the server's data is in the
 // image's directories.
 func ScriptActsAsEntrypoint(command string, stderr io.Writer) (bool, error) {
-	found, err := (&envLoader{invocation: &invocation{installation: zkscripts.OfLink()}}).find()
+	found, err := (&envLoader{invocation: &invocation{installation: zkscripts.OfLink()}}).findStartup()
 	zoocfg := found.zoocfg
 	switch {
 	case zkscripts.InOwnImage() && !ospath.Exists(filepath.Join(zkscripts.BesideLink(), "zoo.cfg")):
 		return true, nil
-	case !hasContainerEnvVars():
+	case !looksLikeContainer():
 		return false, nil
 	}
 	guessed, envErr := config.FromEnvironment(os.Environ(), isMountPoint("/bitnami") || isMountPoint("/bitnami/zookeeper"), textfile.Read)
 	if envErr != nil {
 		return err == nil && !ospath.Exists(zoocfg), nil
 	}
-	hasData, _, _ := server.HoldsData(guessed.Data)
+	hasData, _, _ := server.DetectDataKinds(guessed.Data)
 	ranThere := hasData && (ospath.Exists(filepath.Join(guessed.Data, guessed.File)) || ospath.Exists(guessed.Own))
 	if err == nil && !ospath.Exists(zoocfg) {
 		// If there are more of the images' variables than warnings about them, at least one variable has an effect.
@@ -75,7 +75,7 @@ func ScriptActsAsEntrypoint(command string, stderr io.Writer) (bool, error) {
 	if !ranThere || command == "stop" || command == "version" {
 		return false, nil
 	}
-	if hasOwnData(zoocfg) {
+	if hasZabkeeperData(zoocfg) {
 		return false, nil
 	}
 	conflict := fmt.Errorf("an earlier version has ignored %s because of the environment (%s), and has kept its data in %s; "+

@@ -13,8 +13,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/server"
 )
 
-// find returns a startup with the zoo.cfg that ZooKeeper's script would use.
-func (r *envLoader) find() (Startup, error) {
+// findStartup returns a startup with the zoo.cfg that ZooKeeper's script would use.
+func (r *envLoader) findStartup() (Startup, error) {
 	named := r.file != "" && filepath.Base(r.file) != r.file
 	switch {
 	case named && r.dir == "":
@@ -24,12 +24,12 @@ func (r *envLoader) find() (Startup, error) {
 	case r.dir != "":
 		return r.startupForDir(r.dir, fixedDirectory)
 	}
-	if installDir := r.installation.Settings(); installDir != "" && r.hasSettings(installDir) {
+	if installDir := r.installation.Settings(); installDir != "" && r.hasZooCfg(installDir) {
 		return r.startupForDir(installDir, defaultDirectory)
 	}
 	inWorkingDir := filepath.Join("conf", cmp.Or(r.file, "zoo.cfg")) // only earlier versions of this program looked there
 	for _, dir := range zkscripts.SystemDirectories {
-		if !r.hasSettings(dir) {
+		if !r.hasZooCfg(dir) {
 			continue
 		}
 		s, err := r.startupForDir(dir, defaultDirectory)
@@ -39,14 +39,14 @@ func (r *envLoader) find() (Startup, error) {
 		return s, err
 	}
 	if ospath.Exists(inWorkingDir) {
-		return r.parseEnvFilesIn(Startup{zoocfg: inWorkingDir}, "conf"), nil
+		return r.withEnvFileDir(Startup{zoocfg: inWorkingDir}, "conf"), nil
 	}
 	return r.startupForDir("/etc/zookeeper", defaultDirectory)
 }
 
-// hasSettings reports whether dir holds the settings of a ZooKeeper installation. If it does, the search ends there, so
+// hasZooCfg reports whether dir holds the settings of a ZooKeeper installation. If it does, the search ends there, so
 // that a wrong ZOOCFG cannot lead to another installation.
-func (r *envLoader) hasSettings(dir string) bool {
+func (r *envLoader) hasZooCfg(dir string) bool {
 	if ospath.Exists(filepath.Join(dir, cmp.Or(r.file, "zoo.cfg"))) {
 		return true
 	}
@@ -54,11 +54,11 @@ func (r *envLoader) hasSettings(dir string) bool {
 	return ospath.Exists(s.zoocfg)
 }
 
-// checkWorkingDirectory returns an error if a server would start without its data. If the working directory had a
+// checkNoDataInWorkingDirConf returns an error if a server would start without its data. If the working directory had a
 // conf/zoo.cfg, earlier versions used that file instead of the one in the argument 'zoocfg'. So the data may be in the
 // dataDir that conf/zoo.cfg names. A working directory with its own bin/zkServer.sh is a separate installation, and is
 // not checked.
-func checkWorkingDirectory(zoocfg, file string) error {
+func checkNoDataInWorkingDirConf(zoocfg, file string) error {
 	inWorkingDir := filepath.Join("conf", cmp.Or(file, "zoo.cfg"))
 	if file != "" && filepath.Base(file) != file {
 		return nil
@@ -66,20 +66,20 @@ func checkWorkingDirectory(zoocfg, file string) error {
 	if !ospath.Exists(inWorkingDir) || sameFile("conf", filepath.Dir(zoocfg)) || ospath.Exists(filepath.Join("bin", "zkServer.sh")) {
 		return nil
 	}
-	if hasOwnData(inWorkingDir) && !hasOwnData(zoocfg) {
+	if hasZabkeeperData(inWorkingDir) && !hasZabkeeperData(zoocfg) {
 		return fmt.Errorf("this link belongs to %s, but it is %s in the working directory whose server has data; name the directory with --config",
 			zoocfg, inWorkingDir)
 	}
 	return nil
 }
 
-// hasOwnData reports whether this program has data in the dataDir of a zoo.cfg.
-func hasOwnData(zoocfg string) bool {
+// hasZabkeeperData reports whether this program has data in the dataDir of a zoo.cfg.
+func hasZabkeeperData(zoocfg string) bool {
 	dir, err := config.DataDirectory(zoocfg)
 	if err != nil {
 		return false
 	}
-	own, _, _ := server.HoldsData(dir)
+	own, _, _ := server.DetectDataKinds(dir)
 	return own
 }
 
@@ -115,7 +115,7 @@ func (r *envLoader) applyZOOCFGVariable(s Startup, dir, named string) (Startup, 
 	if !filepath.IsAbs(named) && !sameFile(filepath.Dir(named), dir) {
 		named = filepath.Join(dir, named)
 	} else if !sameFile(filepath.Dir(named), dir) {
-		return s.warn("ZOOCFG names %s, which is not in %s; using %s", named, dir, defaultFile), nil
+		return s.withWarning("ZOOCFG names %s, which is not in %s; using %s", named, dir, defaultFile), nil
 	}
 	if sameFile(named, defaultFile) {
 		return s, nil
@@ -125,24 +125,24 @@ func (r *envLoader) applyZOOCFGVariable(s Startup, dir, named string) (Startup, 
 		return s, nil
 	}
 	if os.Getenv("ZOOCFG") == "" {
-		return s.warn("ZOOCFG names %s, but an earlier version has ignored that, and has the server's data where zoo.cfg says; using %s",
+		return s.withWarning("ZOOCFG names %s, but an earlier version has ignored that, and has the server's data where zoo.cfg says; using %s",
 			named, defaultFile), nil
 	}
 	// Setting ZOOCFG in the environment is the usual way to run a second server beside a running one. Such a second
 	// server has no data at first, so follow ZOOCFG here.
 	s.zoocfg = named
 	ambiguity := fmt.Sprintf("ZOOCFG names %s, whose server has no data yet, but that of %s has; an earlier version may have ignored ZOOCFG", named, defaultFile)
-	if data, _ := config.DataDirectory(defaultFile); r.starts() && runningServer(filepath.Join(data, "lock")) == nil {
+	if data, _ := config.DataDirectory(defaultFile); r.isStartCommand() && processFromPIDFile(filepath.Join(data, "lock")) == nil {
 		return s, fmt.Errorf("%s, so unset it; to start a second server while the first is stopped, write 'zkServer.sh %s %s'",
 			ambiguity, r.command, filepath.Base(named))
 	}
-	return s.warn("%s, so unset it unless this is a second server", ambiguity), nil
+	return s.withWarning("%s, so unset it unless this is a second server", ambiguity), nil
 }
 
 // leavesDataBehind reports whether a server would no longer find its data if it used the first zoo.cfg instead of the
 // second.
 func leavesDataBehind(named, defaultFile string) bool {
-	return hasOwnData(defaultFile) && !hasOwnData(named)
+	return hasZabkeeperData(defaultFile) && !hasZabkeeperData(named)
 }
 
 // samePath is like sameFile, but also works for files that do not exist.

@@ -16,7 +16,7 @@ import (
 // that file still applies if it has settings.
 func (r *envLoader) startupForFile(zoocfg string) (Startup, error) {
 	dir := filepath.Dir(zoocfg)
-	local := r.parseEnvFilesIn(Startup{zoocfg: zoocfg}, dir)
+	local := r.withEnvFileDir(Startup{zoocfg: zoocfg}, dir)
 	installDir := r.installation.Settings()
 	if installDir == "" {
 		isSystemDir := slices.ContainsFunc(zkscripts.SystemDirectories, func(system string) bool { return sameFile(system, dir) })
@@ -31,22 +31,22 @@ func (r *envLoader) startupForFile(zoocfg string) (Startup, error) {
 	}
 	var installedSettings map[string]string
 	if err == nil {
-		installedSettings, err = installed.settings()
+		installedSettings, err = installed.javaOptions()
 	}
 	if err != nil {
 		return installed, err
 	}
-	return chooseFiles(installed, local, installedSettings, installDir)
+	return chooseInstalledOrLocalEnv(installed, local, installedSettings, installDir)
 }
 
-// chooseFiles chooses between the shell files of the installation in installDir, and the local ones next to the zoo.cfg.
-func chooseFiles(installed, local Startup, installedSettings map[string]string, installDir string) (Startup, error) {
-	localSettings, err := local.settings()
+// chooseInstalledOrLocalEnv chooses between the shell files of the installation in installDir, and the local ones next to the zoo.cfg.
+func chooseInstalledOrLocalEnv(installed, local Startup, installedSettings map[string]string, installDir string) (Startup, error) {
+	localSettings, err := local.javaOptions()
 	// Do not ignore local files that cannot be read or parsed, because they may require a login.
 	if err != nil {
 		return local, err
 	}
-	envSettings := environmentSettings(local.zoocfg)
+	envSettings := javaOptionsFromEnvironment(local.zoocfg)
 	if maps.Equal(localSettings, envSettings) || maps.Equal(localSettings, installedSettings) {
 		return installed, nil
 	}
@@ -57,13 +57,13 @@ func chooseFiles(installed, local Startup, installedSettings map[string]string, 
 	if err := checkNotLessStrict(installed, local); err != nil {
 		return local, fmt.Errorf("%s, so name the directory with --config; in the first, %w", conflict, err)
 	}
-	return local.warn("%s; using the second, unlike ZooKeeper; name the directory with --config", conflict), nil
+	return local.withWarning("%s; using the second, unlike ZooKeeper; name the directory with --config", conflict), nil
 }
 
 // checkNotLessStrict returns an error if the second startup would accept a kind of client that the first one refuses.
 func checkNotLessStrict(strict, other Startup) error {
-	strictSettings, _ := strict.settings() // the server reports the error when it starts
-	otherSettings, _ := other.settings()
+	strictSettings, _ := strict.javaOptions() // the server reports the error when it starts
+	otherSettings, _ := other.javaOptions()
 	if dropsClientCertRequirement(otherSettings, strictSettings) {
 		return errRequiresCertificate
 	}

@@ -51,7 +51,7 @@ func TestScriptsForANamedFile(t *testing.T) {
 		}
 		t.Setenv("ZOOCFGDIR", "")
 		inv := &invocation{installation: zkscripts.Installation{Bin: filepath.Join(dir, "bin")}, file: filepath.Join(dir, "own/zoo.cfg")}
-		s, err := (&envLoader{invocation: inv}).find()
+		s, err := (&envLoader{invocation: inv}).findStartup()
 		warning := strings.Join(s.warnings, "\n")
 		if (err == nil) != (test.refusal == "") || err != nil && !strings.Contains(err.Error(), test.refusal) {
 			t.Errorf("%+v: got %v", test, err)

@@ -26,7 +26,7 @@ func (s *Script) pidFile() (string, error) {
 	}
 	// A server that was started without the ZOOPIDFILE of the shell files has its process ID in the file found above. Use the shell files'
 	// value only if that file names no running server.
-	if runningServer(file) == nil {
+	if processFromPIDFile(file) == nil {
 		file = cmp.Or(s.variable("ZOOPIDFILE"), file)
 	}
 	if file == "" {
@@ -40,7 +40,7 @@ func (s *Script) Stop() (file string, found bool, err error) {
 	if file, err = s.pidFile(); err != nil {
 		return "", false, err
 	}
-	p, err := findServer(file)
+	p, err := lookUpPIDFile(file)
 	if errors.Is(err, fs.ErrPermission) { // only a warning, because ZooKeeper's script exits with 0 too
 		s.printWarning(fmt.Sprintf("a server may still run: %v; run this command as the server's user", err))
 	}
@@ -50,7 +50,7 @@ func (s *Script) Stop() (file string, found bool, err error) {
 	if err := p.Signal(syscall.SIGTERM); err != nil {
 		return file, true, err
 	}
-	for runningServer(file) != nil {
+	for processFromPIDFile(file) != nil {
 		time.Sleep(stopPoll)
 	}
 	if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -61,21 +61,21 @@ func (s *Script) Stop() (file string, found bool, err error) {
 
 const stopPoll = 50 * time.Millisecond
 
-// runningServer returns the server whose process ID is in a file. It returns nil if that process has ended, or if
+// processFromPIDFile returns the server whose process ID is in a file. It returns nil if that process has ended, or if
 // another program has reused the ID.
-func runningServer(file string) *os.Process {
-	p, _ := findServer(file) // a server that is out of reach counts as none
+func processFromPIDFile(file string) *os.Process {
+	p, _ := lookUpPIDFile(file) // a server that is out of reach counts as none
 	return p
 }
 
-// findServer is like runningServer, but also returns the error from reading the file or from reaching the process.
-func findServer(file string) (*os.Process, error) {
+// lookUpPIDFile is like processFromPIDFile, but also returns the error from reading the file or from reaching the process.
+func lookUpPIDFile(file string) (*os.Process, error) {
 	text, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}
 	pid, _ := strconv.Atoi(strings.TrimSpace(string(text))) // 0 if it is no number
-	if pid <= 0 || hasEnded(pid) {
+	if pid <= 0 || isStalePID(pid) {
 		return nil, nil
 	}
 	p, err := os.FindProcess(pid)
@@ -88,8 +88,8 @@ func findServer(file string) (*os.Process, error) {
 	return p, nil
 }
 
-// hasEnded reports whether a process ID is known to belong to no running server. A ZooKeeper counts as one, because
+// isStalePID reports whether a process ID is known to belong to no running server. A ZooKeeper counts as one, because
 // deployment tools such as Ansible roles install the link first, and then restart the ZooKeeper that still runs.
-func hasEnded(pid int) bool {
+func isStalePID(pid int) bool {
 	return process.Identify(pid) == process.OtherProgram || process.IsZombie(pid)
 }

@@ -26,7 +26,7 @@ func TestWhatCountsAsAServerInThePidFile(t *testing.T) {
 		{"zabkeeper", "lock", false},
 		{"hugo", "serve", false},
 	} {
-		require.Equal(t, test.isServer, !hasEnded(startNamed(t, test.name, test.word)), "%+v", test)
+		require.Equal(t, test.isServer, !isStalePID(startNamed(t, test.name, test.word)), "%+v", test)
 	}
 }
 
@@ -38,11 +38,11 @@ func TestZombieInThePidFileHasEnded(t *testing.T) {
 	require.NoError(t, cmd.Start())
 	file := filepath.Join(t.TempDir(), "pid")
 	require.NoError(t, os.WriteFile(file, []byte(strconv.Itoa(cmd.Process.Pid)), 0o600))
-	require.NotNil(t, runningServer(file))
+	require.NotNil(t, processFromPIDFile(file))
 
 	require.NoError(t, in.Close())
 	require.NoError(t, unix.Waitid(unix.P_PID, cmd.Process.Pid, new(unix.Siginfo), unix.WEXITED|unix.WNOWAIT, nil))
-	require.Nil(t, runningServer(file))
+	require.Nil(t, processFromPIDFile(file))
 	require.NoError(t, cmd.Wait())
 }
 

@@ -26,19 +26,19 @@ type Script struct {
 	Startup
 }
 
-// Prepare finds the settings for a command of zkServer.sh. The directory comes from --config or $ZOOCFGDIR, and the
+// NewScript finds the settings for a command of zkServer.sh. The directory comes from --config or $ZOOCFGDIR, and the
 // file from the command line; both may be empty. Warnings, and what the shell files print, go to stderr.
 //
 // If the settings have a mistake, it refuses the commands that need them, but a running server can still be stopped.
-func Prepare(ctx context.Context, command, dir, file string, stderr io.Writer) (*Script, error) {
+func NewScript(ctx context.Context, command, dir, file string, stderr io.Writer) (*Script, error) {
 	inv := &invocation{installation: zkscripts.OfLink(), command: command, dir: dir, file: file, stderr: stderr}
-	found, err := inv.startup(ctx)
+	found, err := inv.resolveStartup(ctx)
 	s := &Script{invocation: inv, Startup: found}
 	for _, w := range found.warnings {
 		s.printWarning(w)
 	}
-	if err == nil && dir == "" && inv.starts() {
-		err = checkWorkingDirectory(s.zoocfg, file)
+	if err == nil && dir == "" && inv.isStartCommand() {
+		err = checkNoDataInWorkingDirConf(s.zoocfg, file)
 	}
 	switch {
 	case err == nil:
@@ -72,7 +72,7 @@ func (s *Script) Plan() (*server.Plan, error) {
 // in dataDir. logDirectory therefore looks for the variable by parsing the operator's own files. It uses the value from
 // running the shell files only if parsing fails, or leads to a different zoo.cfg.
 func (s *Script) logDirectory(data string) string {
-	read, _ := (&envLoader{invocation: s.invocation}).find() // even with an error, the result names the most likely files
+	read, _ := (&envLoader{invocation: s.invocation}).findStartup() // even with an error, the result names the most likely files
 	logs, err := read.launch.Variable(read.zoocfg, "ZOO_LOG_DIR")
 	if err != nil || !sameFile(read.zoocfg, s.zoocfg) {
 		logs = s.variable("ZOO_LOG_DIR")
@@ -92,9 +92,9 @@ func (s *Script) variable(name string) string {
 	return value
 }
 
-// CheckDataExists honors ZOO_DATADIR_AUTOCREATE_DISABLE. Operators set it to keep a server from starting with an empty
+// CheckAutoCreateAllowed honors ZOO_DATADIR_AUTOCREATE_DISABLE. Operators set it to keep a server from starting with an empty
 // directory, for example when a disk is not mounted.
-func (s *Script) CheckDataExists() error {
+func (s *Script) CheckAutoCreateAllowed() error {
 	const name = "ZOO_DATADIR_AUTOCREATE_DISABLE"
 	if value, _ := s.launch.Variable(s.zoocfg, name); value == "" { // the server reports what is wrong with the files
 		return nil
@@ -103,7 +103,7 @@ func (s *Script) CheckDataExists() error {
 	if err != nil {
 		return err
 	}
-	if own, _, _ := server.HoldsData(p.Config.Data); own {
+	if own, _, _ := server.DetectDataKinds(p.Config.Data); own {
 		return nil
 	}
 	for _, dir := range []string{p.Config.Data, p.Config.DataLogDir} {
@@ -139,7 +139,7 @@ const (
 // startupFailureTimeout returns how long a server may need to fail. A ZooKeeper that systemd runs has no PID file, so only its
 // port shows it.
 func startupFailureTimeout(ctx context.Context, plan *server.Plan) time.Duration {
-	_, zooKeepers, _ := server.HoldsData(plan.Config.Data) // the server reports an error
+	_, zooKeepers, _ := server.DetectDataKinds(plan.Config.Data) // the server reports an error
 	if !zooKeepers {
 		return startupWait
 	}
@@ -162,7 +162,7 @@ var ErrEnded = errors.New("the server did not start")
 
 // Start starts the server in the background, and returns the file that has its output.
 func (s *Script) Start(ctx context.Context) (output string, err error) {
-	if err := s.CheckDataExists(); err != nil {
+	if err := s.CheckAutoCreateAllowed(); err != nil {
 		return "", err
 	}
 	plan, err := s.Plan()
@@ -174,7 +174,7 @@ func (s *Script) Start(ctx context.Context) (output string, err error) {
 		return "", err
 	}
 	logs := s.logDirectory(plan.Config.Data)
-	if p := runningServer(file); p != nil {
+	if p := processFromPIDFile(file); p != nil {
 		return "", &RunningError{PID: p.Pid}
 	}
 	if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.MkdirAll(logs, 0o755)); err != nil {

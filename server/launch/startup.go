@@ -26,7 +26,7 @@ type Startup struct {
 	warnings  []string
 }
 
-func (s Startup) warn(format string, args ...any) Startup {
+func (s Startup) withWarning(format string, args ...any) Startup {
 	s.warnings = append(slices.Clone(s.warnings), fmt.Sprintf(format, args...))
 	return s
 }
@@ -50,9 +50,9 @@ func (s Startup) Origin() server.Origin {
 
 func (s Startup) resolve() (*server.Plan, error) { return s.Origin().Resolve(s.Flags()) }
 
-// settings returns the Java options that have an effect. If the variables come from running the shell files in bash,
+// javaOptions returns the Java options that have an effect. If the variables come from running the shell files in bash,
 // this method skips the options that it cannot evaluate. The server reports those later.
-func (s Startup) settings() (map[string]string, error) {
+func (s Startup) javaOptions() (map[string]string, error) {
 	l := s.launch
 	l.Lenient = l.Sourced
 	return l.JavaSettings(s.zoocfg)
@@ -67,14 +67,14 @@ func (s Startup) requiredLogins() ([]string, error) {
 	return p.Config.EnforceAuth, nil
 }
 
-// environmentSettings returns the options that a server has without any shell file.
-func environmentSettings(zoocfg string) map[string]string {
+// javaOptionsFromEnvironment returns the options that a server has without any shell file.
+func javaOptionsFromEnvironment(zoocfg string) map[string]string {
 	variables := map[string]string{}
 	for _, line := range os.Environ() {
 		name, value, _ := strings.Cut(line, "=")
 		variables[name] = value
 	}
-	settings, _ := Startup{zoocfg: zoocfg, launch: config.Launch{Variables: variables, Sourced: true}}.settings()
+	settings, _ := Startup{zoocfg: zoocfg, launch: config.Launch{Variables: variables, Sourced: true}}.javaOptions()
 	return settings
 }
 
@@ -88,7 +88,7 @@ type invocation struct {
 	stderr    io.Writer // for what the shell files print
 }
 
-func (inv *invocation) starts() bool { return strings.Contains(inv.command, "start") }
+func (inv *invocation) isStartCommand() bool { return strings.Contains(inv.command, "start") }
 
 func (inv *invocation) hasConfigFlag() bool {
 	return inv.dir != "" && inv.dir != os.Getenv("ZOOCFGDIR")
@@ -103,9 +103,9 @@ type envLoader struct {
 	source func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error)
 }
 
-// parseEnvFilesIn makes a startup parse the shell files in dir, without running them. It is for files that ZooKeeper's
+// withEnvFileDir makes a startup parse the shell files in dir, without running them. It is for files that ZooKeeper's
 // script would not run, and that may belong to anyone, such as those beside /tmp/zoo.cfg.
-func (inv *invocation) parseEnvFilesIn(s Startup, dir string) Startup {
+func (inv *invocation) withEnvFileDir(s Startup, dir string) Startup {
 	s.launch = config.Launch{Variables: inv.installation.Variables()}
 	s.launch.Variables["ZOOCFGDIR"] = dir
 	return s
@@ -120,7 +120,7 @@ const (
 // sourceEnvFilesIn gives a startup the variables of zkEnv.sh and of the shell files in dir. If the files cannot be run, they
 // are only parsed.
 func (r *envLoader) sourceEnvFilesIn(s Startup, dir string, dirIsFixed bool) (Startup, error) {
-	s = r.parseEnvFilesIn(s, dir)
+	s = r.withEnvFileDir(s, dir)
 	if r.source == nil {
 		return s, nil
 	}
@@ -135,13 +135,13 @@ func (r *envLoader) sourceEnvFilesIn(s Startup, dir string, dirIsFixed bool) (St
 	return s, err
 }
 
-// startup returns the startup for an invocation. Even if it returns an error, the result names the most likely zoo.cfg.
-func (inv *invocation) startup(ctx context.Context) (Startup, error) {
-	read, readErr := (&envLoader{invocation: inv}).find()
+// resolveStartup returns the startup for an invocation. Even if it returns an error, the result names the most likely zoo.cfg.
+func (inv *invocation) resolveStartup(ctx context.Context) (Startup, error) {
+	read, readErr := (&envLoader{invocation: inv}).findStartup()
 	source := func(s *zkscripts.Sourcing, dir string, dirIsFixed bool) (map[string]string, error) {
 		return s.Run(ctx, dir, dirIsFixed)
 	}
-	sourced, err := (&envLoader{inv, source}).find()
+	sourced, err := (&envLoader{inv, source}).findStartup()
 	if readErr == nil {
 		_, readErr = read.requiredLogins()
 	}
@@ -177,7 +177,7 @@ func chooseParsedOrSourced(read, sourced Startup) Startup {
 		return sourced
 	}
 	if err := checkNotLessStrict(read, sourced); err != nil {
-		return read.warn("ZooKeeper's script would differ in %s, but is not followed, because %v; remove that option if it is not meant",
+		return read.withWarning("ZooKeeper's script would differ in %s, but is not followed, because %v; remove that option if it is not meant",
 			strings.Join(different, ", "), err)
 	}
 	return sourced
@@ -193,8 +193,8 @@ func differingSettings(a, b Startup) (names []string) {
 	if other, _ := b.launch.Variable(b.zoocfg, "ZOOPIDFILE"); !samePath(pidFile, other) {
 		names = append(names, "ZOOPIDFILE")
 	}
-	settingsA, _ := a.settings()
-	settingsB, _ := b.settings()
+	settingsA, _ := a.javaOptions()
+	settingsB, _ := b.javaOptions()
 	all := map[string]string{}
 	maps.Copy(all, settingsA)
 	maps.Copy(all, settingsB)

@@ -105,11 +105,11 @@ func TestStartsOfAnInstallation(t *testing.T) {
 	} {
 		home := install(t, test.lastRun, test.files)
 		zoocfg := home + "/conf/zoo.cfg"
-		s, err := linkIn(home, "start").startup(t.Context())
+		s, err := linkIn(home, "start").resolveStartup(t.Context())
 		if got := describe(s, err); got != test.link {
 			t.Errorf("%s after %q: the link is %s, want %s: %v", test.name, test.lastRun, got, test.link, err)
 		}
-		launch, _, err := launchForCheck(t.Context(), zoocfg, io.Discard)
+		launch, _, err := predictLaunch(t.Context(), zoocfg, io.Discard)
 		if got := describe(Startup{zoocfg: zoocfg, launch: launch}, err); got != test.link && sameFile(s.zoocfg, zoocfg) {
 			t.Errorf("%s after %q: the check finds %s, want %s: %v", test.name, test.lastRun, got, test.link, err)
 		}
@@ -125,7 +125,7 @@ func TestLogDirectory(t *testing.T) {
 	for own, want := range map[string]string{"": "data", "ZOO_LOG_DIR=HOME/named": "named", "ZOO_LOG_DIR=$(echo HOME/computed)": "computed"} {
 		home := install(t, "0.5.0", map[string]string{"conf/java.env": own, "bin/zkEnv.sh": usualZkEnv + "ZOO_LOG_DIR=${ZOO_LOG_DIR:-HOME/logs}"})
 		inv := linkIn(home, "start")
-		s, err := inv.startup(t.Context())
+		s, err := inv.resolveStartup(t.Context())
 		require.NoError(t, err)
 		script := &Script{invocation: inv, Startup: s}
 		if got := script.logDirectory(home + "/data"); got != filepath.Join(home, want) {
@@ -147,7 +147,7 @@ func TestConfigFlagNamesTheDirectory(t *testing.T) {
 		home := install(t, "", files)
 		inv := linkIn(home, "start")
 		inv.dir = home + "/second"
-		s, err := inv.startup(t.Context())
+		s, err := inv.resolveStartup(t.Context())
 		if got := describe(s, err); got != "quota" || !sameFile(s.zoocfg, home+"/second/zoo.cfg") {
 			t.Errorf("%s: the link is %s with %s: %v", name, got, s.zoocfg, err)
 		}
@@ -161,12 +161,12 @@ func TestCheckPredictsThatDataIsLeftBehind(t *testing.T) {
 	for dir, refused := range map[string]bool{"conf": true, "site": true, "third": false} {
 		zoocfg := filepath.Join(home, dir, "zoo.cfg")
 		t.Setenv("ZOOCFGDIR", "")
-		_, _, err := launchForCheck(t.Context(), zoocfg, io.Discard)
+		_, _, err := predictLaunch(t.Context(), zoocfg, io.Discard)
 		_, left := errors.AsType[*dataLeftBehindError](err)
 		require.Equal(t, refused, left, "%s: %v", dir, err)
 
 		t.Setenv("ZOOCFGDIR", filepath.Dir(zoocfg))
-		_, _, err = launchForCheck(t.Context(), zoocfg, io.Discard)
+		_, _, err = predictLaunch(t.Context(), zoocfg, io.Discard)
 		require.NoError(t, err, dir)
 	}
 }
@@ -176,15 +176,15 @@ func TestSecondServerByZooCfg(t *testing.T) {
 	home := install(t, "0.4.0", map[string]string{"bin/zkEnv.sh": usualZkEnv, "conf/second.cfg": "clientPort=2182\ndataDir=HOME/other\n"})
 	t.Setenv("ZOOCFG", "second.cfg")
 	inv := linkIn(home, "start")
-	if _, err := inv.startup(t.Context()); err == nil || !strings.Contains(err.Error(), "zkServer.sh start second.cfg") {
+	if _, err := inv.resolveStartup(t.Context()); err == nil || !strings.Contains(err.Error(), "zkServer.sh start second.cfg") {
 		t.Errorf("while the first server is stopped: got %v, want a refusal", err)
 	}
 	inv.file = "second.cfg"
-	if s, err := inv.startup(t.Context()); describe(s, err) != "open in other" {
+	if s, err := inv.resolveStartup(t.Context()); describe(s, err) != "open in other" {
 		t.Errorf("with the file on the command line: got %s, %v", s.zoocfg, err)
 	}
 	require.NoError(t, os.WriteFile(home+"/data/lock", []byte(strconv.Itoa(startNamed(t, "zabkeeper", "serve"))), 0o600))
-	if s, err := linkIn(home, "start").startup(t.Context()); describe(s, err) != "open in other" {
+	if s, err := linkIn(home, "start").resolveStartup(t.Context()); describe(s, err) != "open in other" {
 		t.Errorf("while the first server runs: got %s, %v", s.zoocfg, err)
 	}
 }
@@ -201,7 +201,7 @@ func TestLinkRunsOnlyWhatZooKeeperWould(t *testing.T) {
 	for _, test := range []struct{ link, file string }{{home, "conf/zoo.cfg"}, {elsewhere, "conf/zoo.cfg"}, {elsewhere, ""}} {
 		inv := linkIn(test.link, "status")
 		inv.file = test.file
-		s, err := inv.startup(t.Context())
+		s, err := inv.resolveStartup(t.Context())
 		if got := describe(s, err); got != "quota" || ospath.Exists(home+"/ran") {
 			t.Fatalf("%+v: the link is %s, and has run the file: %t; %v", test, got, ospath.Exists(home+"/ran"), err)
 		}
@@ -212,12 +212,12 @@ func TestLinkRunsOnlyWhatZooKeeperWould(t *testing.T) {
 func TestCheckRunsNothingThatOthersCanChange(t *testing.T) {
 	home := install(t, "", map[string]string{"bin/zkEnv.sh": usualZkEnv + ": >HOME/ran"})
 	require.NoError(t, os.Chmod(home+"/bin", 0o777))
-	_, warnings, err := launchForCheck(t.Context(), home+"/conf/zoo.cfg", io.Discard)
+	_, warnings, err := predictLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
 	if err != nil || ospath.Exists(home+"/ran") || !strings.Contains(warnings.Error(), "another user") {
 		t.Errorf("ran %t, with the warnings %v: %v", ospath.Exists(home+"/ran"), warnings, err)
 	}
 	t.Setenv("ZOOBINDIR", home+"/bin")
-	_, _, err = launchForCheck(t.Context(), home+"/conf/zoo.cfg", io.Discard)
+	_, _, err = predictLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
 	if want := os.Geteuid() != 0; err != nil || ospath.Exists(home+"/ran") != want {
 		t.Errorf("with ZOOBINDIR: ran %t, want %t: %v", ospath.Exists(home+"/ran"), want, err)
 	}
@@ -227,7 +227,7 @@ func TestCheckRunsNothingThatOthersCanChange(t *testing.T) {
 func TestCheckForServeNamesALostLogin(t *testing.T) {
 	home := install(t, "", map[string]string{"bin/zkServer.sh": "#!/bin/bash", "conf/a.conf": "JVMFLAGS='" + requireDigest + "'",
 		"bin/zkEnv.sh": usualZkEnv + `for f in "$ZOOCFGDIR"/*.conf; do . "$f"; done`})
-	if _, _, err := launchForCheck(t.Context(), home+"/conf/zoo.cfg", io.Discard); err == nil || !strings.Contains(err.Error(), "requires a login") {
+	if _, _, err := predictLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard); err == nil || !strings.Contains(err.Error(), "requires a login") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -241,7 +241,7 @@ func TestCheckAsRootRunsNothingOfOtherUsers(t *testing.T) {
 		if foreign != "" {
 			require.NoError(t, os.Chown(filepath.Join(home, foreign), 1000, 1000))
 		}
-		_, warnings, _ := launchForCheck(t.Context(), home+"/conf/zoo.cfg", io.Discard)
+		_, warnings, _ := predictLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
 		if ran := ospath.Exists(home + "/ran"); ran != (foreign == "") || ran == strings.Contains(warnings.Error(), "another user") {
 			t.Errorf("another user owns %q: ran %t, with the warnings %v", foreign, ran, warnings)
 		}

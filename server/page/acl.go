@@ -18,7 +18,7 @@ var errNoDefaultACL = errors.New("choose an ACL for the new znode")
 // readACL returns a node without its data. A user who has only the permission ADMIN may see that much.
 func readACL(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	acl, s, err := c.GetACL(ctx, r.FormValue("path"))
-	return map[string]any{"acl": formatACL(acl), "stat": describe(&s)}, err
+	return map[string]any{"acl": formatACL(acl), "stat": statForJSON(&s)}, err
 }
 
 // writeACL replaces the ACL of a node if the ACL still has the given version. The request's body is a list of entries,
@@ -28,7 +28,7 @@ func writeACL(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	if err := json.NewDecoder(http.MaxBytesReader(nil, r.Body, dataMax)).Decode(&entries); err != nil || len(entries) == 0 {
 		return nil, fmt.Errorf("%w: an ACL is a list of at least one entry, such as world:anyone:r", errRequest)
 	}
-	acl, err := parseWrittenACL(entries)
+	acl, err := parseUserEnteredACL(entries)
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +37,7 @@ func writeACL(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 		return nil, err
 	}
 	_, err = c.SetACL(ctx, r.FormValue("path"), acl, seen)
-	return nil, writeOutcomeError(err)
+	return nil, markUnknownOutcome(err)
 }
 
 // defaultACL returns the ACL that 'zabkeeper create' would give a new node.
@@ -65,8 +65,8 @@ func formatACL(acl []client.ACL) (entries []string) {
 	return entries
 }
 
-// parseWrittenACL parses and checks an ACL that the user has entered.
-func parseWrittenACL(entries []string) ([]client.ACL, error) {
+// parseUserEnteredACL parses and checks an ACL that the user has entered.
+func parseUserEnteredACL(entries []string) ([]client.ACL, error) {
 	acl, err := parseACL(entries)
 	if err != nil {
 		return nil, err

@@ -64,7 +64,7 @@ func listChildren(ctx context.Context, c *client.Client, r *http.Request) (any, 
 	}
 	if err == nil && list.Count <= queueMax && slices.ContainsFunc(first.Children, looksLikeParticipant) {
 		skip, _ := strconv.Atoi(r.FormValue("skip")) // 0 after an error
-		err = list.showAsLock(ctx, c, dir, prefix, skip)
+		err = list.convertToLockQueue(ctx, c, dir, prefix, skip)
 	}
 	if err != nil || !r.Form.Has("kinds") {
 		return list, err
@@ -91,7 +91,7 @@ func listPage(ctx context.Context, c *client.Client, dir, prefix, after string) 
 func childOf(listed client.Child) child {
 	entry := child{Name: listed.Name}
 	if listed.HasStat {
-		entry.Stat = new(describe(&listed.Stat))
+		entry.Stat = new(statForJSON(&listed.Stat))
 	}
 	return entry
 }

@@ -46,9 +46,9 @@ type entry struct {
 	lastUsed time.Time // when the last one ended
 }
 
-// use calls do with the client of a browser. The argument 'authorization' is the HTTP header: either
+// withSession calls do with the client of a browser. The argument 'authorization' is the HTTP header: either
 // empty, or "SCHEME BASE64", where BASE64 encodes user:password.
-func (c *sessionPool) use(ctx context.Context, b Browser, authorization string, do func(*client.Client) error) error {
+func (c *sessionPool) withSession(ctx context.Context, b Browser, authorization string, do func(*client.Client) error) error {
 	key := fmt.Sprintf("%s %x %s", b.Address(), sha256.Sum256([]byte(b.Certificate())), authorization)
 	e, err := c.acquire(key, b, authorization)
 	if err != nil {
@@ -81,7 +81,7 @@ func (c *sessionPool) acquire(key string, b Browser, authorization string) (*ent
 		e.idle = time.AfterFunc(idleTimeout, func() { c.drop(key, e) })
 		c.open[key] = e
 		go func() {
-			e.client, e.err = connect(b, authorization)
+			e.client, e.err = openBrowserSession(b, authorization)
 			close(e.ready)
 		}()
 	}
@@ -116,11 +116,11 @@ func (c *sessionPool) evictForNewSession(host string) bool {
 	return true
 }
 
-// check returns an error unless the server answers a browser's requests.
-func (c *sessionPool) check(ctx context.Context, b Browser, authorization string) error {
+// verifyLogin returns an error unless the server answers a browser's requests.
+func (c *sessionPool) verifyLogin(ctx context.Context, b Browser, authorization string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err := c.use(ctx, b, authorization, func(session *client.Client) error {
+	err := c.withSession(ctx, b, authorization, func(session *client.Client) error {
 		_, _, err := session.Exists(ctx, "/")
 		return err
 	})
@@ -144,7 +144,7 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-func connect(b Browser, authorization string) (*client.Client, error) {
+func openBrowserSession(b Browser, authorization string) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	dial := func(context.Context, string, string) (net.Conn, error) { return b.Connect() }

@@ -27,9 +27,9 @@ type server struct {
 
 var errSilent = errors.New("it has not answered a question about itself in time, so it may be frozen or overloaded")
 
-// cluster responds with the state of each member, and the same verdict as 'zabkeeper status'. It uses that command's
+// serveClusterStatus responds with the state of each member, and the same verdict as 'zabkeeper status'. It uses that command's
 // timeout, so that both report the same servers as down.
-func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
+func (p *Page) serveClusterStatus(w http.ResponseWriter, r *http.Request) {
 	own := remote.Asker{Dial: p.opt.Status, Timeout: remote.AskTime}.Server(r.Context(), "")
 	if own.Self == nil { // without this server's reply, the members are unknown
 		respondError(w, errSilent)
@@ -45,16 +45,16 @@ func (p *Page) cluster(w http.ResponseWriter, r *http.Request) {
 		s.Voter = s.Voter || len(all) == 1
 		servers = append(servers, s)
 	}
-	answer := map[string]any{"servers": servers, "verdict": withoutZnodes(diagnosis.Diagnose(all))}
+	answer := map[string]any{"servers": servers, "verdict": redactZnodePaths(diagnosis.Diagnose(all))}
 	if leader := diagnosis.UnreachedLeader(all); leader != nil {
 		answer["unreached_leader"] = leader.ID
 	}
 	respond(w, answer)
 }
 
-// withoutZnodes removes the names of znodes from a verdict. The other servers reveal those names because they trust
+// redactZnodePaths removes the names of znodes from a verdict. The other servers reveal those names because they trust
 // this server, but anyone may see the page's view of the cluster.
-func withoutZnodes(v diagnosis.Verdict) diagnosis.Verdict {
+func redactZnodePaths(v diagnosis.Verdict) diagnosis.Verdict {
 	for i := range v.Findings {
 		if f := &v.Findings[i]; f.Code == diagnosis.LargeZnode {
 			f.Evidence = "a request or a reply was near its limit, or above it; the server's log names the znode"

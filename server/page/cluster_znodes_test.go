@@ -10,7 +10,7 @@ import (
 )
 
 func TestViewOfTheClusterNamesNoZnode(t *testing.T) {
-	v := withoutZnodes(diagnosis.Verdict{Findings: []diagnosis.Finding{
+	v := redactZnodePaths(diagnosis.Verdict{Findings: []diagnosis.Finding{
 		diagnosis.Find(diagnosis.LargeZnode, "a request for /secret/a had 900000 bytes"),
 		diagnosis.Find(diagnosis.LargeZnode, "a reply for /secret/b was refused"),
 		diagnosis.Find(diagnosis.SlowDisk, "a sync took 2s"),

@@ -126,5 +126,5 @@ func deleteSubtree(ctx context.Context, c *client.Client, r *http.Request) (any,
 	if errors.Is(err, client.ErrNotEmpty) || errors.Is(err, client.ErrBadVersion) || errors.Is(err, client.ErrNoNode) {
 		return nil, errStaleDeletion
 	}
-	return nil, writeOutcomeError(err)
+	return nil, markUnknownOutcome(err)
 }

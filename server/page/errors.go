@@ -33,8 +33,8 @@ func isInterruption(err error) bool {
 	return isOutage(err) || errors.Is(err, client.ErrSessionExpired) || errors.Is(err, client.ErrClosed)
 }
 
-// writeOutcomeError returns the error to report for a write. Every action passes its write's error through it.
-func writeOutcomeError(err error) error {
+// markUnknownOutcome returns the error to report for a write. Every action passes its write's error through it.
+func markUnknownOutcome(err error) error {
 	if isInterruption(err) && !errors.Is(err, client.ErrNotSent) {
 		return errUnknownOutcome
 	}
@@ -44,8 +44,8 @@ func writeOutcomeError(err error) error {
 // probeTimeout limits the request that tells a slow job from an outage.
 const probeTimeout = 2 * time.Second
 
-// isServing reports whether the server and a quorum answer.
-func isServing(ctx context.Context, c *client.Client) bool {
+// syncSucceeds reports whether the server and a quorum answer.
+func syncSucceeds(ctx context.Context, c *client.Client) bool {
 	if c.State() != client.StateConnected {
 		return false
 	}

@@ -25,8 +25,8 @@ var (
 	errExporting = errors.New("other exports are running; try again, or use 'zabkeeper export'")
 )
 
-// serialize limits the memory of exports, each of which holds its whole response until it is sent.
-func (p *Page) serialize(export http.HandlerFunc) http.HandlerFunc {
+// oneExportAtATime limits the memory of exports, each of which holds its whole response until it is sent.
+func (p *Page) oneExportAtATime(export http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case p.exporting <- struct{}{}:

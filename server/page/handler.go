@@ -69,23 +69,23 @@ func New(o Options) *Page {
 	p.mux.HandleFunc("GET /api/settings", func(w http.ResponseWriter, _ *http.Request) {
 		respond(w, map[string]any{"write": o.Write})
 	})
-	p.mux.HandleFunc("GET /api/cluster", p.cluster)
-	p.mux.HandleFunc("GET /api/top", p.topReport)
-	p.mux.HandleFunc("GET /api/owner", p.owner)
-	p.mux.HandleFunc("GET /api/sessions", p.asVisitor(p.listSessions))
-	p.mux.HandleFunc("GET /api/session", p.asVisitor(p.readSession))
+	p.mux.HandleFunc("GET /api/cluster", p.serveClusterStatus)
+	p.mux.HandleFunc("GET /api/top", p.serveTopReport)
+	p.mux.HandleFunc("GET /api/owner", p.serveSessionOwner)
+	p.mux.HandleFunc("GET /api/sessions", p.withSessionVisibility(p.listSessions))
+	p.mux.HandleFunc("GET /api/session", p.withSessionVisibility(p.readSession))
 	p.mux.HandleFunc("GET /api/node", p.asUser(readNode))
 	p.mux.HandleFunc("GET /api/children", p.asUser(listChildren))
 	p.mux.HandleFunc("GET /api/stat", p.asUser(readStat))
 	p.mux.HandleFunc("GET /api/acl", p.asUser(readACL))
 	p.mux.HandleFunc("GET /api/search", p.asUser(searchNames))
-	p.mux.HandleFunc("GET /api/subtree", p.serialize(p.asUserWithCLIHint("export", p.exportSubtree)))
+	p.mux.HandleFunc("GET /api/subtree", p.oneExportAtATime(p.asUserWithCLIHint("export", p.exportSubtree)))
 	p.mux.HandleFunc("GET /api/deletion", p.asUserWithCLIHint("deleteall", p.ifWritable(describeDeletion)))
 	p.mux.HandleFunc("GET /api/default-acl", p.asUser(p.ifWritable(describeDefaultACL)))
 	// Forms on other sites can send POST requests, but not PUT or DELETE.
-	p.mux.HandleFunc("PUT /api/node", p.asUser(p.ifWritable(writeNode)))
+	p.mux.HandleFunc("PUT /api/node", p.asUser(p.ifWritable(createOrSetNode)))
 	p.mux.HandleFunc("DELETE /api/node", p.asUser(p.ifWritable(deleteNode)))
-	p.mux.HandleFunc("PUT /api/subtree", p.asUserWithCLIHint("import", p.ifWritable(importSubtree)))
+	p.mux.HandleFunc("PUT /api/subtree", p.asUserWithCLIHint("import", p.ifWritable(previewOrApplyImport)))
 	p.mux.HandleFunc("DELETE /api/subtree", p.asUserWithCLIHint("deleteall", p.ifWritable(deleteSubtree)))
 	p.mux.HandleFunc("PUT /api/acl", p.asUser(p.ifWritable(writeACL)))
 	return p
@@ -113,15 +113,15 @@ func (p *Page) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type action func(ctx context.Context, c *client.Client, r *http.Request) (any, error)
 
 // asUser runs an action as the user who logged in.
-func (p *Page) asUser(do action) http.HandlerFunc { return p.handler(do, errSlow) }
+func (p *Page) asUser(do action) http.HandlerFunc { return p.actionHandler(do, errSlow) }
 
 // asUserWithCLIHint is asUser for an action on a subtree, which a command can do without a time limit.
 func (p *Page) asUserWithCLIHint(command string, do action) http.HandlerFunc {
-	return p.handler(do, fmt.Errorf("%w; for a large subtree, use 'zabkeeper %s'", errSlow, command))
+	return p.actionHandler(do, fmt.Errorf("%w; for a large subtree, use 'zabkeeper %s'", errSlow, command))
 }
 
-// handler responds with an action's result, or with tooSlow if the time runs out on a working server.
-func (p *Page) handler(do action, tooSlow error) http.HandlerFunc {
+// actionHandler responds with an action's result, or with tooSlow if the time runs out on a working server.
+func (p *Page) actionHandler(do action, tooSlow error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), p.actionTimeout)
 		defer cancel()
@@ -131,9 +131,9 @@ func (p *Page) handler(do action, tooSlow error) http.HandlerFunc {
 			return
 		}
 		var result any
-		err = p.clients.use(ctx, b, r.Header.Get("Authorization"), func(c *client.Client) (err error) {
+		err = p.clients.withSession(ctx, b, r.Header.Get("Authorization"), func(c *client.Client) (err error) {
 			result, err = do(ctx, c, r)
-			if errors.Is(err, context.DeadlineExceeded) && isServing(r.Context(), c) {
+			if errors.Is(err, context.DeadlineExceeded) && syncSucceeds(r.Context(), c) {
 				return tooSlow
 			}
 			return err
@@ -149,13 +149,13 @@ func (p *Page) handler(do action, tooSlow error) http.HandlerFunc {
 	}
 }
 
-// Guard passes a request on to the next handler only if Options.Admit accepts it. If logIn is set, the browser
+// RequireAdmission passes a request on to the next handler only if Options.Admit accepts it. If logIn is set, the browser
 // must also be able to open a session and make requests with its login.
-func (p *Page) Guard(logIn bool, next http.Handler) http.Handler {
+func (p *Page) RequireAdmission(logIn bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, err := p.opt.Admit(r)
 		if err == nil && logIn {
-			err = p.clients.check(r.Context(), b, r.Header.Get("Authorization"))
+			err = p.clients.verifyLogin(r.Context(), b, r.Header.Get("Authorization"))
 		}
 		if err != nil {
 			respondError(w, err)

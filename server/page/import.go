@@ -35,15 +35,15 @@ var (
 	errOpenTop   = errors.New("an import keeps the ACL of an existing znode")
 )
 
-// importSubtree responds with the changes that an import would make, and their digest. When the browser repeats the
-// request with that digest, importSubtree makes exactly those changes, in one transaction.
-func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ any, err error) {
+// previewOrApplyImport responds with the changes that an import would make, and their digest. When the browser repeats the
+// request with that digest, previewOrApplyImport makes exactly those changes, in one transaction.
+func previewOrApplyImport(ctx context.Context, c *client.Client, r *http.Request) (_ any, err error) {
 	query := r.URL.Query()
 	file, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, exportMax))
 	if err != nil {
 		return nil, errImport
 	}
-	topACL, err := checkFile(file)
+	topACL, err := validateImportTopACL(file)
 	if err == nil {
 		err = checkImportRoot(ctx, c, query.Get("path"), topACL)
 	}
@@ -91,7 +91,7 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ an
 	if err != nil || !im.DryRun {
 		return nil, err
 	}
-	lockouts, err := warnOfLockouts(ctx, c, changes)
+	lockouts, err := lockoutWarnings(ctx, c, changes)
 	outlook := plan.Outlook()
 	return map[string]any{
 		"changes":  changes,
@@ -102,9 +102,9 @@ func importSubtree(ctx context.Context, c *client.Client, r *http.Request) (_ an
 	}, err
 }
 
-// checkFile returns the ACL of a file's top. It refuses hidden digests, because the import's own refusal advises a flag.
+// validateImportTopACL returns the ACL of a file's top. It refuses hidden digests, because the import's own refusal advises a flag.
 // It leaves all other mistakes in lines to the import.
-func checkFile(file []byte) (topACL []client.ACL, _ error) {
+func validateImportTopACL(file []byte) (topACL []client.ACL, _ error) {
 	lines := json.NewDecoder(textfile.NewStrictReader(bytes.NewReader(file)))
 	for isEmpty := true; ; {
 		var n struct {
@@ -133,7 +133,7 @@ func checkImportRoot(ctx context.Context, c *client.Client, root string, wanted 
 	acl, stat, err := c.GetACL(ctx, root)
 	if errors.Is(err, client.ErrNoNode) {
 		if _, found, err := c.Exists(ctx, wire.Parent(root)); err == nil && !found {
-			return fmt.Errorf("%w; create that parent first", missingParent(root))
+			return fmt.Errorf("%w; create that parent first", missingParentError(root))
 		}
 		return nil
 	}
@@ -168,8 +168,8 @@ func changesOf(plan *subtree.Plan) (changes []subtree.Change, digest string, _ e
 	return changes, hex.EncodeToString(sum.Sum(nil)), err
 }
 
-// warnOfLockouts warns if the user could not read some of the new znodes.
-func warnOfLockouts(ctx context.Context, c *client.Client, changes []subtree.Change) ([]string, error) {
+// lockoutWarnings warns if the user could not read some of the new znodes.
+func lockoutWarnings(ctx context.Context, c *client.Client, changes []subtree.Change) ([]string, error) {
 	creates := slices.DeleteFunc(slices.Clone(changes), func(change subtree.Change) bool { return !change.Create })
 	var acls [][]string
 	index := map[string]int{}

@@ -32,9 +32,9 @@ func looksLikeParticipant(c child) bool {
 	return (c.Stat == nil || c.Stat.Owner != "") && recipes.HasKnownName(c.Name)
 }
 
-// showAsLock replaces a listing by a page of the lock at dir: one row for each participant in the order of the queue,
+// convertToLockQueue replaces a listing by a page of the lock at dir: one row for each participant in the order of the queue,
 // and then the other children. It leaves the listing as it is if dir turns out to be no lock.
-func (list *listing) showAsLock(ctx context.Context, c *client.Client, dir, prefix string, skip int) error {
+func (list *listing) convertToLockQueue(ctx context.Context, c *client.Client, dir, prefix string, skip int) error {
 	holders, waiters, err := recipes.Participants(ctx, c, dir)
 	znodes := slices.Concat(holders, waiters)
 	if err != nil || !slices.ContainsFunc(znodes, func(znode string) bool { return recipes.HasKnownName(path.Base(znode)) }) {

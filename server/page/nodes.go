@@ -36,7 +36,7 @@ type stat struct {
 	Children int32  `json:"children"`
 }
 
-func describe(s *client.Stat) stat {
+func statForJSON(s *client.Stat) stat {
 	hex := func(n int64) string { return "0x" + strconv.FormatUint(uint64(n), 16) }
 	out := stat{s.Ctime, s.Mtime, hex(s.Czxid), hex(s.Mzxid), hex(s.Pzxid), s.Version, s.Aversion, "",
 		s.DataLength, s.NumChildren}
@@ -66,7 +66,7 @@ func readNode(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	n := node{Data: data, Stat: describe(&s), Reserved: isReserved(path)}
+	n := node{Data: data, Stat: statForJSON(&s), Reserved: isReserved(path)}
 	if n.kind, err = kindOf(ctx, c, path); err != nil {
 		return nil, err
 	}
@@ -81,19 +81,19 @@ func readStat(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 	if err == nil && !found {
 		err = client.ErrNoNode
 	}
-	return describe(&s), err
+	return statForJSON(&s), err
 }
 
 // expectedVersion returns the version of a znode that the browser has seen. If the browser also sends the znode's czxid,
 // and the znode has since been deleted and created again, it returns ErrNodeReplaced. The version alone cannot show
 // that, because a new znode starts at version 0 again.
 func expectedVersion(ctx context.Context, c *client.Client, r *http.Request) (int32, error) {
-	seen, err := version(r)
+	seen, err := parseVersionParam(r)
 	if err != nil || r.FormValue("czxid") == "" {
 		return seen, err
 	}
 	_, now, err := c.GetACL(ctx, r.FormValue("path")) // unlike Exists, this also works with only ADMIN
-	if err == nil && describe(&now).Czxid != r.FormValue("czxid") {
+	if err == nil && statForJSON(&now).Czxid != r.FormValue("czxid") {
 		return 0, client.ErrNodeReplaced
 	}
 	if errors.Is(err, client.ErrNoNode) {
@@ -102,7 +102,7 @@ func expectedVersion(ctx context.Context, c *client.Client, r *http.Request) (in
 	return seen, err
 }
 
-func version(r *http.Request) (int32, error) {
+func parseVersionParam(r *http.Request) (int32, error) {
 	n, err := strconv.ParseInt(r.FormValue("version"), 10, 32)
 	if err != nil {
 		return 0, fmt.Errorf("%w: version %q", errRequest, r.FormValue("version"))
@@ -110,8 +110,8 @@ func version(r *http.Request) (int32, error) {
 	return int32(n), nil
 }
 
-// writeNode creates a node, or changes it if it still has the given version.
-func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
+// createOrSetNode creates a node, or changes it if it still has the given version.
+func createOrSetNode(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 	path, create := r.URL.Query().Get("path"), r.URL.Query().Has("create")
 	data, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, dataMax))
 	if err != nil {
@@ -125,12 +125,12 @@ func writeNode(ctx context.Context, c *client.Client, r *http.Request) (any, err
 		return nil, err
 	}
 	_, err = c.Set(ctx, path, data, seen)
-	return nil, writeOutcomeError(err)
+	return nil, markUnknownOutcome(err)
 }
 
 // createNode gives the new node the default ACL if there are no entries.
 func createNode(ctx context.Context, c *client.Client, path string, data []byte, entries []string) error {
-	acl, err := parseWrittenACL(entries)
+	acl, err := parseUserEnteredACL(entries)
 	if len(entries) == 0 {
 		acl, err = defaultACL(ctx, c, path)
 	}
@@ -140,12 +140,12 @@ func createNode(ctx context.Context, c *client.Client, path string, data []byte,
 	_, err = c.Create(ctx, path, data, client.CreateOptions{ACL: acl})
 	// Replace the client library's error, whose advice is meant for Go programs.
 	if errors.Is(err, client.ErrNoNode) {
-		return missingParent(path)
+		return missingParentError(path)
 	}
-	return writeOutcomeError(err)
+	return markUnknownOutcome(err)
 }
 
-func missingParent(path string) error {
+func missingParentError(path string) error {
 	return &client.OpError{Op: "create below", Path: wire.Parent(path), Err: client.ErrNoNode}
 }
 
@@ -154,5 +154,5 @@ func deleteNode(ctx context.Context, c *client.Client, r *http.Request) (any, er
 	if err != nil {
 		return nil, err
 	}
-	return nil, writeOutcomeError(c.Delete(ctx, r.FormValue("path"), seen))
+	return nil, markUnknownOutcome(c.Delete(ctx, r.FormValue("path"), seen))
 }

@@ -66,7 +66,7 @@ func (s *search) visit(znode string, stat *client.Stat, refusal error) error {
 	}
 	match := child{Name: strings.TrimPrefix(znode[len(s.start):], "/")}
 	if stat != nil {
-		match.Stat = new(describe(stat))
+		match.Stat = new(statForJSON(stat))
 	}
 	s.Matches = append(s.Matches, match)
 	return nil

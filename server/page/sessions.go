@@ -60,8 +60,8 @@ func paginate[T any](all []T, skip string, length, total int) pageOf[T] {
 	return pageOf[T]{Items: items, Skipped: from, PageLength: length, Count: len(all), Total: total}
 }
 
-// asVisitor responds with what a function returns for the browser's rights.
-func (p *Page) asVisitor(do func(*visitor, *http.Request) (any, error)) http.HandlerFunc {
+// withSessionVisibility responds with what a function returns for the browser's rights.
+func (p *Page) withSessionVisibility(do func(*visitor, *http.Request) (any, error)) http.HandlerFunc {
 	return p.asUser(func(ctx context.Context, c *client.Client, r *http.Request) (any, error) {
 		// Without a leader, this server's sessions are out of date. A visitor whom the tree refuses only sees no paths.
 		if _, _, err := c.Exists(ctx, "/"); err != nil && !errors.Is(err, client.ErrNoAuth) && !errors.Is(err, client.ErrAuthRequired) {

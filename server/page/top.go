@@ -16,24 +16,24 @@ const tokenHeader = "Zabkeeper-Token"
 var errNeedsToken = fmt.Errorf("%w: enter a token from 'zabkeeper top --page-token', or log in as the super user that super_digest defines",
 	top.ErrNotOperator)
 
-// topReport responds with the report that 'zabkeeper top' shows.
-func (p *Page) topReport(w http.ResponseWriter, r *http.Request) {
-	if a := p.askTop(w, r, top.Request{Op: top.OpReport, Query: top.Query{Path: r.FormValue("path"), Sort: r.FormValue("sort")}}); a != nil {
+// serveTopReport responds with the report that 'zabkeeper top' shows.
+func (p *Page) serveTopReport(w http.ResponseWriter, r *http.Request) {
+	if a := p.sendTopOrRespondError(w, r, top.Request{Op: top.OpReport, Query: top.Query{Path: r.FormValue("path"), Sort: r.FormValue("sort")}}); a != nil {
 		respond(w, a.Report)
 	}
 }
 
-// owner responds with the client that owns a session. The page asks this for every ephemeral znode that it shows, so
+// serveSessionOwner responds with the client that owns a session. The page asks this for every ephemeral znode that it shows, so
 // the server does not log a refusal.
-func (p *Page) owner(w http.ResponseWriter, r *http.Request) {
-	if a := p.askTop(w, r, top.Request{Op: top.OpOwner, Target: r.FormValue("session"), Quiet: true}); a != nil {
+func (p *Page) serveSessionOwner(w http.ResponseWriter, r *http.Request) {
+	if a := p.sendTopOrRespondError(w, r, top.Request{Op: top.OpOwner, Target: r.FormValue("session"), Quiet: true}); a != nil {
 		respond(w, a.Owner)
 	}
 }
 
-// askTop sends a request of 'zabkeeper top' with the browser's identity, so that the server decides whether the browser
+// sendTopOrRespondError sends a request of 'zabkeeper top' with the browser's identity, so that the server decides whether the browser
 // is an operator. It needs no session. On failure, it writes the error response and returns nil.
-func (p *Page) askTop(w http.ResponseWriter, r *http.Request, q top.Request) *top.Answer {
+func (p *Page) sendTopOrRespondError(w http.ResponseWriter, r *http.Request, q top.Request) *top.Answer {
 	a, err := p.sendTop(r, q)
 	if errors.Is(err, top.ErrNotOperator) && r.Header.Get(tokenHeader) == "" {
 		err = errNeedsToken // the server's own reason gives advice for commands, which does not help in a browser
@@ -47,17 +47,17 @@ func (p *Page) askTop(w http.ResponseWriter, r *http.Request, q top.Request) *to
 // sendTop uses the browser's token. If that has expired, the browser's login may still do.
 func (p *Page) sendTop(r *http.Request, q top.Request) (*top.Answer, error) {
 	token := r.Header.Get(tokenHeader)
-	a, err := p.sendTopWith(r, q, token)
+	a, err := p.sendTopWithToken(r, q, token)
 	if token != "" && errors.Is(err, top.ErrNotOperator) {
 		q.Quiet = true
-		if a, withoutToken := p.sendTopWith(r, q, ""); !errors.Is(withoutToken, top.ErrNotOperator) {
+		if a, withoutToken := p.sendTopWithToken(r, q, ""); !errors.Is(withoutToken, top.ErrNotOperator) {
 			return a, withoutToken
 		}
 	}
 	return a, err
 }
 
-func (p *Page) sendTopWith(r *http.Request, q top.Request, token string) (*top.Answer, error) {
+func (p *Page) sendTopWithToken(r *http.Request, q top.Request, token string) (*top.Answer, error) {
 	b, err := p.opt.Admit(r)
 	if err != nil {
 		return nil, err

@@ -207,7 +207,7 @@ func TestWhatATimeoutMeans(t *testing.T) {
 			return nil, ctx.Err()
 		}, "for a large subtree, use 'zabkeeper export'"},
 		{"a write that only gets as far as a read", true, readNode, "nothing was saved"},
-		{"a create", true, writeNode, "outcome is unknown"},
+		{"a create", true, createOrSetNode, "outcome is unknown"},
 		{"a deletion", true, deleteNode, "outcome is unknown"},
 		{"an ACL", true, writeACL, "outcome is unknown"},
 	} {

@@ -15,7 +15,7 @@ var ErrOnlyClientPort = follower.ErrOnlyClientPort
 // openReaderOrFollower returns a Reader or a Follower. It needs the follower if no server lets this user copy through the client
 // port, or if a lasting copy would then depend on one server.
 func (r Request) openReaderOrFollower(ctx context.Context, dir string, admitted func()) (*pull.Reader, *follower.Follower, error) {
-	cluster, encrypted, err := r.connectToCluster(ctx)
+	cluster, encrypted, err := r.awaitReachableCluster(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

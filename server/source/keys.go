@@ -23,12 +23,12 @@ type keys struct {
 	optional   client.Dialer // set if they also accept plain connections
 }
 
-// UseKeysOf takes the keys of an existing server. Either zooCfg or toml names that server's settings, and the other
+// LoadCredentialsFromConfig takes the keys of an existing server. Either zooCfg or toml names that server's settings, and the other
 // is empty. Set Cluster, Encrypted and TLS first.
 //
 // If the cluster's addresses accept only TLS, and the caller's connections are not encrypted already, the command
 // also uses that server's keys for its client connections.
-func (r *Request) UseKeysOf(zooCfg, toml string) (err error) {
+func (r *Request) LoadCredentialsFromConfig(zooCfg, toml string) (err error) {
 	var c *config.Config
 	if zooCfg != "" {
 		c, _, _, err = config.Launch{}.LoadZooCfg(zooCfg, resolver.ThisHost()...)
@@ -47,11 +47,11 @@ func (r *Request) UseKeysOf(zooCfg, toml string) (err error) {
 	secure := slices.ContainsFunc(r.Cluster.Addresses(), func(s string) bool { return strings.HasSuffix(s, ":"+port) })
 	if r.Encrypted || !secure && !c.TLS.Required {
 		if c.TLS.Unified || c.TLS.RequiredRemotely {
-			r.keys.optional = encryption.OwnDialer(c)
+			r.keys.optional = encryption.OwnCertDialerOrNil(c)
 		}
 		return nil
 	}
-	if r.keys.forClients, err = encryption.LoadOwnDialer(c); err != nil {
+	if r.keys.forClients, err = encryption.LoadOwnCertDialer(c); err != nil {
 		return fmt.Errorf("TLS for clients: %w", err)
 	}
 	return nil
@@ -71,10 +71,10 @@ func (r Request) withTLSIfRequired(ctx context.Context) (remote.Cluster, error) 
 	if r.Encrypted {
 		return cluster, nil
 	}
-	return encryption.WithOwnCertificate(ctx, r.flagSettings(), cluster)
+	return encryption.WithOwnCertIfRequired(ctx, r.configFromTLSFlag(), cluster)
 }
 
-func (r Request) flagSettings() *config.Config {
+func (r Request) configFromTLSFlag() *config.Config {
 	c := config.Defaults()
 	r.tlsFlag().ApplyTo(c, nil)
 	return c
@@ -85,7 +85,7 @@ func (r Request) flagSettings() *config.Config {
 func (r Request) preferTLS(ctx context.Context, cluster remote.Cluster) remote.Cluster {
 	dial := r.keys.optional
 	if dial == nil {
-		dial = encryption.OwnDialer(r.flagSettings())
+		dial = encryption.OwnCertDialerOrNil(r.configFromTLSFlag())
 	}
 	if dial == nil || r.Encrypted || cluster.Asker().TLS {
 		return cluster

@@ -50,9 +50,9 @@ type Replica interface {
 	Close() error
 }
 
-// Replicate returns a Replica that has every write that was acknowledged before the call. It may keep files in a new directory
+// StartReplica returns a Replica that has every write that was acknowledged before the call. It may keep files in a new directory
 // with the given name.
-func (r Request) Replicate(ctx context.Context, dir string) (Replica, error) {
+func (r Request) StartReplica(ctx context.Context, dir string) (Replica, error) {
 	reader, follower, err := r.openReaderOrFollower(ctx, dir, nil)
 	switch {
 	case err != nil:
@@ -63,9 +63,9 @@ func (r Request) Replicate(ctx context.Context, dir string) (Replica, error) {
 	return pull.Replicate(ctx, reader)
 }
 
-// connectToCluster waits briefly for a server with a leader, and says why there is none. It returns the cluster as the user's keys
+// awaitReachableCluster waits briefly for a server with a leader, and says why there is none. It returns the cluster as the user's keys
 // reach it, and the same with TLS wherever that is possible.
-func (r Request) connectToCluster(ctx context.Context) (asNeeded, encrypted remote.Cluster, err error) {
+func (r Request) awaitReachableCluster(ctx context.Context) (asNeeded, encrypted remote.Cluster, err error) {
 	asNeeded, handshakeErr := r.withTLSIfRequired(ctx)
 	if err := awaitElection(ctx, asNeeded); err != nil {
 		return nil, nil, err

@@ -99,13 +99,13 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	d.lock.Store(&lock)
 	err = d.checkFormat()
 	if err == nil && o.beginning == nil {
-		err = CheckRestoring(fsys, dir)
+		err = CheckNoUnfinishedRestore(fsys, dir)
 	}
 	if err == nil {
 		err = d.finishSettingAside()
 	}
 	if err == nil {
-		err = d.open(o)
+		err = d.loadOrCreate(o)
 	}
 	if err == nil {
 		err = d.writeFormatFile(d.Identity())
@@ -119,7 +119,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Dir, error) {
 	return d, nil
 }
 
-func (d *Dir) open(o Options) error {
+func (d *Dir) loadOrCreate(o Options) error {
 	err := d.readIdentity()
 	if errors.Is(err, fs.ErrNotExist) {
 		return d.create(o)
@@ -130,7 +130,7 @@ func (d *Dir) open(o Options) error {
 	if d.Identity().Server != o.ServerID && !o.AnyServer {
 		return d.WrongServerError(o.ServerID)
 	}
-	if err := d.checkRefused(); err != nil {
+	if err := d.checkNotRefusedByCluster(); err != nil {
 		return err
 	}
 	if err := d.fs.SyncDir(d.dir); err != nil {
@@ -291,15 +291,15 @@ func (d *Dir) removeLeftovers() error {
 	if len(metas) == 0 || slices.ContainsFunc(metas, func(m Meta) bool { return m.Boots > 0 }) {
 		return d.checkUnused()
 	}
-	return d.removeContent()
+	return d.removeLogAndSnapshots()
 }
 
-// Discard removes what a server has left in a directory whose identity was removed, so that Create can use the
+// RemoveServerData removes what a server has left in a directory whose identity was removed, so that Create can use the
 // directory again. It can be repeated after a crash. Removing these files is safe, because the operator gave them up by
 // removing the identity and going back to ZooKeeper.
-func Discard(fsys vfs.FS, dir string) error {
+func RemoveServerData(fsys vfs.FS, dir string) error {
 	d := &Dir{fs: fsys, dir: path.Clean(dir)}
-	err := d.removeContent()
+	err := d.removeLogAndSnapshots()
 	if err == nil {
 		err = fsys.Remove(d.path(metaFileName))
 	}
@@ -312,7 +312,7 @@ func Discard(fsys vfs.FS, dir string) error {
 	return err
 }
 
-func (d *Dir) removeContent() error {
+func (d *Dir) removeLogAndSnapshots() error {
 	for _, dir := range []string{d.LogDir(), d.SnapDir()} {
 		names, err := serverFiles(d.fs, dir)
 		for _, name := range names {
@@ -368,7 +368,7 @@ func (d *Dir) BindCluster(id [16]byte) error {
 }
 
 func (d *Dir) changeIdentity(next Identity) error {
-	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), next.encode()); vfs.IsExhausted(err) {
+	if err := vfs.WriteFile(d.fs, d.path(IdentityFile), next.encode()); vfs.IsOutOfResources(err) {
 		return fmt.Errorf("write identity: %w", err)
 	} else if err != nil {
 		d.failed = fmt.Errorf("%w: write identity: %w", ErrFailed, err)

@@ -104,7 +104,7 @@ func TestMissingOrDamagedFiles(t *testing.T) {
 		return func(m *vfs.Memory) error {
 			var err error
 			for _, off := range offsets {
-				err = errors.Join(err, m.Corrupt(dir+"/"+name, off))
+				err = errors.Join(err, m.FlipBit(dir+"/"+name, off))
 			}
 			return err
 		}
@@ -148,7 +148,7 @@ func TestMissingOrDamagedFiles(t *testing.T) {
 		}
 		require.NoError(t, d.Close())
 		// The repair was durable, so now the other slot can be damaged.
-		require.NoError(t, m.Corrupt(dir+"/meta", slotBytes+20))
+		require.NoError(t, m.FlipBit(dir+"/meta", slotBytes+20))
 		if d = mustOpen(t, m, dir); d.Meta().Accepted != 4 {
 			t.Errorf("%s: the first slot was not repaired: %+v", tt.name, d.Meta())
 		}
@@ -185,7 +185,7 @@ func TestCrashEverywhere(t *testing.T) {
 				}
 				done = err == nil
 				rng := rand.New(rand.NewPCG(seed, uint64(at)))
-				after := mem.Crash(rng)
+				after := mem.CloneAfterPowerCut(rng)
 				if !opened {
 					if d = mustOpen(t, after, dir); !d.IsFresh() {
 						t.Errorf("fault at %d: not fresh", at)
@@ -193,7 +193,7 @@ func TestCrashEverywhere(t *testing.T) {
 					continue
 				}
 				if rng.IntN(2) == 0 {
-					require.NoError(t, after.Corrupt(dir+"/meta", rng.Int64N(2)*slotBytes+20))
+					require.NoError(t, after.FlipBit(dir+"/meta", rng.Int64N(2)*slotBytes+20))
 				}
 				d, err = Open(after, dir, options)
 				if errors.Is(err, ErrMetaLost) && promised < 3 {

@@ -52,13 +52,13 @@ func (d *Dir) writeFormatFile(id Identity) error {
 	return nil
 }
 
-// UseFormat3 makes earlier releases refuse the directory, durably and permanently.
-func (d *Dir) UseFormat3() error {
+// UpgradeToFormat3 makes earlier releases refuse the directory, durably and permanently.
+func (d *Dir) UpgradeToFormat3() error {
 	id := d.Identity()
 	if d.failed != nil || id.Format3 {
 		return d.failed
 	}
-	if err := d.VerifyOwnership(); err != nil {
+	if err := d.RelockIfStillOwned(); err != nil {
 		return err
 	}
 	id.Format3 = true

@@ -105,7 +105,7 @@ func (m *metaFile) write(meta Meta) error {
 		if err == nil {
 			err = m.f.Sync()
 		}
-		if vfs.IsExhausted(err) {
+		if vfs.IsOutOfResources(err) {
 			m.next = slot // the other slot is valid, so a retry must write this one first
 			return fmt.Errorf("write meta: %w", err)
 		}

@@ -36,7 +36,7 @@ func (d *Dir) RefusalReason() string {
 	return reason
 }
 
-func (d *Dir) checkRefused() error {
+func (d *Dir) checkNotRefusedByCluster() error {
 	reason, applies, err := d.readRefusal()
 	if applies {
 		return d.refusalError(reason)

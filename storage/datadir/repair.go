@@ -14,11 +14,11 @@ import (
 // because an operator may have emptied it on purpose.
 var ErrEmptied = errors.New("the data directory was emptied, moved or replaced while the server ran")
 
-// Check reads the identity and meta files from the disk. It returns an error if they are damaged, or if the snapshot
+// VerifyMetadataFiles reads the identity and meta files from the disk. It returns an error if they are damaged, or if the snapshot
 // directory or the lock file is missing. Any goroutine may call it.
-func (d *Dir) Check() error {
+func (d *Dir) VerifyMetadataFiles() error {
 	own := d.Identity()
-	identity := d.check(IdentityFile, 0, identityBytes, func(b []byte) bool {
+	identity := d.verifyFileRange(IdentityFile, 0, identityBytes, func(b []byte) bool {
 		found, err := decodeIdentity(b)
 		return err == nil && found.Incarnation == own.Incarnation
 	})
@@ -28,7 +28,7 @@ func (d *Dir) Check() error {
 		// A slot with a lower generation means that an older copy has replaced the file.
 		return ok && generation >= written
 	}
-	all := errors.Join(identity, d.check(metaFileName, 0, metaBytes, slot), d.check(metaFileName, slotBytes, metaBytes, slot))
+	all := errors.Join(identity, d.verifyFileRange(metaFileName, 0, metaBytes, slot), d.verifyFileRange(metaFileName, slotBytes, metaBytes, slot))
 	if _, err := d.fs.Stat(d.SnapDir()); errors.Is(err, fs.ErrNotExist) {
 		all = errors.Join(all, err)
 	}
@@ -38,10 +38,10 @@ func (d *Dir) Check() error {
 	return all
 }
 
-// check reads a part of a file from the disk. It returns an error unless the given function accepts the bytes.
-func (d *Dir) check(name string, off int64, size int, valid func([]byte) bool) error {
+// verifyFileRange reads a part of a file from the disk. It returns an error unless the given function accepts the bytes.
+func (d *Dir) verifyFileRange(name string, off int64, size int, valid func([]byte) bool) error {
 	f, err := d.fs.Open(d.path(name))
-	if vfs.IsExhausted(err) {
+	if vfs.IsOutOfResources(err) {
 		return nil
 	}
 	if err != nil {
@@ -62,23 +62,23 @@ func (d *Dir) lostLock() bool {
 	return !d.noFileIdentity && vfs.IsUnlinked(*d.lock.Load(), d.path(lockFile))
 }
 
-// VerifyOwnership makes sure that the directory is still this server's, before a file is created in place of a deleted one. It
-// does nothing while the lock file is still in place. If that file was deleted or replaced, VerifyOwnership takes the lock
+// RelockIfStillOwned makes sure that the directory is still this server's, before a file is created in place of a deleted one. It
+// does nothing while the lock file is still in place. If that file was deleted or replaced, RelockIfStillOwned takes the lock
 // again. It returns ErrEmptied instead if the identity is missing, damaged or another directory's, or if the directory
 // now has the files of another run of the server.
-func (d *Dir) VerifyOwnership() error {
+func (d *Dir) RelockIfStillOwned() error {
 	if !d.lostLock() {
 		return nil
 	}
 	b, err := vfs.ReadFile(d.fs, d.path(IdentityFile), slotBytes)
-	if vfs.IsExhausted(err) {
+	if vfs.IsOutOfResources(err) {
 		return err
 	}
 	if found, err := decodeIdentity(b); err != nil || found.Incarnation != d.Identity().Incarnation {
 		return fmt.Errorf("%w: %s", ErrEmptied, d.dir)
 	}
 	metas, err := d.readMetaSlots()
-	if vfs.IsExhausted(err) {
+	if vfs.IsOutOfResources(err) {
 		return err
 	}
 	if slices.ContainsFunc(metas, d.isOfAnotherRun) {
@@ -100,12 +100,12 @@ func (d *Dir) isOfAnotherRun(m Meta) bool {
 	return m.Accepted > own.Accepted || m.Boots > own.Boots || hasUnknownStop
 }
 
-// Repair rewrites the identity and meta files, and creates the snapshot directory if it is missing.
-func (d *Dir) Repair() error {
+// RewriteMetadataFiles rewrites the identity and meta files, and creates the snapshot directory if it is missing.
+func (d *Dir) RewriteMetadataFiles() error {
 	if d.failed != nil {
 		return d.failed
 	}
-	if err := d.VerifyOwnership(); err != nil {
+	if err := d.RelockIfStillOwned(); err != nil {
 		return err
 	}
 	if err := d.fs.MkdirAll(d.SnapDir()); err != nil { // WriteFile below fsyncs the parent directory
@@ -129,7 +129,7 @@ func (d *Dir) writeMeta(m Meta) error {
 	if d.meta.failed != nil || d.noFileIdentity || !vfs.IsUnlinked(d.meta.f, name) {
 		return d.meta.write(m)
 	}
-	if err := d.VerifyOwnership(); err != nil {
+	if err := d.RelockIfStillOwned(); err != nil {
 		return err
 	}
 	slot := encodeSlot(d.meta.generation, d.meta.current)

@@ -13,9 +13,9 @@ import (
 // restore keeps its working files there.
 const RestoringDir = "restoring"
 
-// CheckRestoring returns an error if a restore into dir has begun, and has not finished. No server may start in such a
+// CheckNoUnfinishedRestore returns an error if a restore into dir has begun, and has not finished. No server may start in such a
 // directory, because servers that lack the restored data would bootstrap a cluster with an empty tree.
-func CheckRestoring(fsys vfs.FS, dir string) error {
+func CheckNoUnfinishedRestore(fsys vfs.FS, dir string) error {
 	if names, _ := fsys.List(dir); !slices.Contains(names, RestoringDir) { // if dir is unreadable, a later step reports that
 		return nil
 	}

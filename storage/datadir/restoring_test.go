@@ -15,6 +15,6 @@ func TestMarkBesideDataDoesNotThreatenAnEmptyTree(t *testing.T) {
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, metaFileName), encodeSlot(1, Meta{Boots: uint64(boots)}), 0o600))
 		require.NoError(t, os.Mkdir(filepath.Join(dir, RestoringDir), 0o700))
-		require.ErrorContains(t, CheckRestoring(vfs.OS{}, dir), advice)
+		require.ErrorContains(t, CheckNoUnfinishedRestore(vfs.OS{}, dir), advice)
 	}
 }

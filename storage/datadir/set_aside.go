@@ -23,7 +23,7 @@ const asidePrefix = "set-aside-"
 func (d *Dir) SetAside() (prefix string, err error) {
 	id := d.Identity()
 	prefix = asidePrefix + hex.EncodeToString(id.Incarnation[:4]) + "-"
-	if err := d.rename(IdentityFile, prefix); err != nil {
+	if err := d.renameWithPrefix(IdentityFile, prefix); err != nil {
 		return "", err
 	}
 	return prefix, d.finishSettingAside()
@@ -44,16 +44,16 @@ func (d *Dir) finishSettingAside() error {
 			continue
 		}
 		for _, dir := range []string{d.LogDir(), d.SnapDir()} {
-			if err := renameAll(d.fs, dir, prefix); err != nil {
+			if err := prefixServerFiles(d.fs, dir, prefix); err != nil {
 				return err
 			}
 		}
-		return d.rename(metaFileName, prefix)
+		return d.renameWithPrefix(metaFileName, prefix)
 	}
 	return nil
 }
 
-func (d *Dir) rename(name, prefix string) error {
+func (d *Dir) renameWithPrefix(name, prefix string) error {
 	err := d.fs.Rename(d.path(name), d.path(prefix+name))
 	if err == nil {
 		err = d.fs.SyncDir(d.dir)
@@ -64,7 +64,7 @@ func (d *Dir) rename(name, prefix string) error {
 	return nil
 }
 
-func renameAll(fsys vfs.FS, dir, prefix string) error {
+func prefixServerFiles(fsys vfs.FS, dir, prefix string) error {
 	names, err := serverFiles(fsys, dir)
 	for _, name := range names {
 		if err == nil {

@@ -22,14 +22,14 @@ func (d *Dir) cleanStopText(last zxid.Zxid) string {
 
 // MarkCleanStop notes a clean shutdown, and the last record of the log. Call it last, after closing the log.
 func (d *Dir) MarkCleanStop(last zxid.Zxid) error {
-	if err := d.VerifyOwnership(); errors.Is(err, ErrEmptied) {
+	if err := d.RelockIfStillOwned(); errors.Is(err, ErrEmptied) {
 		return nil // the directory stays as the operator has left it
 	} else if err != nil {
 		return err
 	}
 	err := vfs.WriteFile(d.fs, d.path(stoppedFile), []byte(d.cleanStopText(last)))
 	// If the disk is too full for this file, the shutdown still counts as clean.
-	if err != nil && !vfs.IsExhausted(err) {
+	if err != nil && !vfs.IsOutOfResources(err) {
 		return err
 	}
 	return d.SetCleanShutdown(true)

@@ -31,12 +31,12 @@ func List(fsys vfs.FS, dir string) ([]Info, error) {
 	return found, nil
 }
 
-// Retain keeps the given number of the newest good snapshots, and deletes everything older, including damaged snapshots
+// PurgeKeepingNewestIntact keeps the given number of the newest good snapshots, and deletes everything older, including damaged snapshots
 // (rule keep-good-snapshots). It returns the good ones, newest first. If there are not enough good ones, it deletes
 // nothing. The log may be trimmed up to the last snapshot returned. Retain reads each snapshot that it keeps in order
 // to verify it, unless the optional function 'verified' returns true for its name. Deleting the older snapshots loses
 // nothing, because a later snapshot of the same history has all that an earlier one has.
-func Retain(fsys vfs.FS, dir string, keep int, verified func(name string) bool) (good []Info, err error) {
+func PurgeKeepingNewestIntact(fsys vfs.FS, dir string, keep int, verified func(name string) bool) (good []Info, err error) {
 	all, err := List(fsys, dir)
 	if err != nil {
 		return nil, err

@@ -36,7 +36,7 @@ func open(fsys vfs.FS, file, name string) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return read(f, filepath.Base(file), name)
+	return newReader(f, filepath.Base(file), name)
 }
 
 // File has the bytes of a snapshot.
@@ -47,9 +47,9 @@ type File interface {
 }
 
 // OpenFile is Open for the snapshot as of z in a file that need not be on a disk.
-func OpenFile(f File, z zxid.Zxid) (*Reader, error) { return read(f, Name(z), Name(z)) }
+func OpenFile(f File, z zxid.Zxid) (*Reader, error) { return newReader(f, Name(z), Name(z)) }
 
-func read(f File, fileName, name string) (*Reader, error) {
+func newReader(f File, fileName, name string) (*Reader, error) {
 	r := &Reader{blocks: blockReader{f: f, name: fileName}}
 	if err := r.readHeader(name); err != nil {
 		return nil, errors.Join(err, f.Close())

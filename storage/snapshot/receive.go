@@ -21,10 +21,10 @@ type Receiver struct {
 	off     int64
 }
 
-// Receive prepares to receive the snapshot as of z, whose file has the given size in bytes. It reserves the space
+// NewReceiver prepares to receive the snapshot as of z, whose file has the given size in bytes. It reserves the space
 // immediately, so a full disk is detected before anything is sent. If the cluster id is zero, a snapshot of any cluster
 // is accepted.
-func Receive(fsys vfs.FS, dir string, cluster [16]byte, z zxid.Zxid, size int64) (*Receiver, error) {
+func NewReceiver(fsys vfs.FS, dir string, cluster [16]byte, z zxid.Zxid, size int64) (*Receiver, error) {
 	temp := path.Join(dir, "receive."+Name(z)+tempSuffix)
 	f, err := fsys.Create(temp)
 	if err != nil {

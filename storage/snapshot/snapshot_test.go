@@ -99,11 +99,11 @@ func TestEveryDamageIsFound(t *testing.T) {
 	info := mustSave(t, fsys, 5, 1000)
 	file := dir + "/" + info.Name
 	for off := range info.Bytes {
-		require.NoError(t, fsys.Corrupt(file, off))
+		require.NoError(t, fsys.FlipBit(file, off))
 		if err := Verify(fsys, dir, info.Name); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("bit flipped at %d: got %v, want ErrCorrupt", off, err)
 		}
-		require.NoError(t, fsys.Corrupt(file, off))
+		require.NoError(t, fsys.FlipBit(file, off))
 	}
 	f, err := fsys.OpenWrite(file)
 	require.NoError(t, err)
@@ -128,11 +128,11 @@ func TestRetainCountsGoodOnes(t *testing.T) {
 		names = append(names, mustSave(t, fsys, z, 500).Name)
 	}
 	for _, i := range []int{4, 1} {
-		require.NoError(t, fsys.Corrupt(dir+"/"+names[i], 200))
+		require.NoError(t, fsys.FlipBit(dir+"/"+names[i], 200))
 	}
 	_, err := fsys.Create(dir + "/snapshot.0000000000000007.tmp")
 	require.NoError(t, err)
-	good, err := Retain(fsys, dir, 3, nil)
+	good, err := PurgeKeepingNewestIntact(fsys, dir, 3, nil)
 	var zs []zxid.Zxid
 	for _, g := range good {
 		zs = append(zs, g.Zxid)
@@ -153,7 +153,7 @@ func transfer(from, to vfs.FS, name string, cluster [16]byte, z zxid.Zxid) (Info
 	if err != nil {
 		return Info{}, err
 	}
-	in, err := Receive(to, dir, cluster, z, raw.Size)
+	in, err := NewReceiver(to, dir, cluster, z, raw.Size)
 	if err != nil {
 		return Info{}, err
 	}
@@ -181,7 +181,7 @@ func TestReceive(t *testing.T) {
 	if _, err := transfer(from, to, sent.Name, [16]byte{}, 8); !errors.Is(err, ErrForeign) {
 		t.Errorf("other zxid: got %v, want ErrForeign", err)
 	}
-	in, err := Receive(to, dir, [16]byte{}, 9, 10)
+	in, err := NewReceiver(to, dir, [16]byte{}, 9, 10)
 	require.NoError(t, err)
 	if _, err := in.Write(make([]byte, 11)); !errors.Is(err, ErrLength) {
 		t.Errorf("too much: got %v, want ErrLength", err)
@@ -208,7 +208,7 @@ func TestNoSpaceLeavesNoTrace(t *testing.T) {
 	if _, err := save(fsys, headerOf(2), randomBytes(1_000_000)); err == nil {
 		t.Errorf("Commit on a full disk: got nil")
 	}
-	if _, err := Receive(fsys, dir, [16]byte{}, 3, 1_000_000); err == nil {
+	if _, err := NewReceiver(fsys, dir, [16]byte{}, 3, 1_000_000); err == nil {
 		t.Errorf("Receive on a full disk: got nil")
 	}
 	if left, err := fsys.List(dir); err != nil || !slices.Equal(left, []string{Name(1)}) {
@@ -242,7 +242,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 				}
 			}
 			if err == nil {
-				if _, err = Retain(fsys, dir, 2, nil); err == nil {
+				if _, err = PurgeKeepingNewestIntact(fsys, dir, 2, nil); err == nil {
 					reported = reported[2:]
 				} else if len(reported) == 4 {
 					reported = reported[2:]
@@ -255,7 +255,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 				}
 			}
 			done = err == nil
-			after := mem.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
+			after := mem.CloneAfterPowerCut(rand.New(rand.NewPCG(seed, uint64(at))))
 			require.NoError(t, RemoveTemporary(after, dir))
 			list, err := List(after, dir)
 			require.NoError(t, err)

@@ -49,7 +49,7 @@ func Create(fsys vfs.FS, dir string, h Header) (*Writer, error) {
 	// Use S2, which takes a third of the time of zstd's fastest level, because clients' reads and writes need the CPU
 	// too.
 	w.encoder = s2.NewWriter(&w.blocks, s2.WriterConcurrency(1), s2.WriterBlockSize(windowBytes))
-	if err := w.blocks.put(encoded); err != nil {
+	if err := w.blocks.writeWithPeriodicSync(encoded); err != nil {
 		return nil, errors.Join(err, w.Abort())
 	}
 	return w, nil
@@ -94,7 +94,7 @@ func (w *Writer) Commit() (Info, error) {
 // Finish completes the file and fsyncs it.
 func (w *Writer) Finish() error {
 	if w.err == nil {
-		w.err = w.finish()
+		w.err = w.writeTrailerAndSync()
 	}
 	if w.err != nil {
 		return errors.Join(fmt.Errorf("write %s: %w", w.name, w.err), w.Abort())
@@ -132,7 +132,7 @@ func (w *Writer) Install() (Info, error) {
 	return install(w.fs, w.dir, w.temp, w.name, w.readBack.blocks.size)
 }
 
-func (w *Writer) finish() error {
+func (w *Writer) writeTrailerAndSync() error {
 	if err := w.encoder.Close(); err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (w *Writer) finish() error {
 		return err
 	}
 	t := trailer{b.count, b.off + trailerBytes, w.bodyBytes, w.bodySum}
-	if err := b.put(t.encode()); err != nil {
+	if err := b.writeWithPeriodicSync(t.encode()); err != nil {
 		return err
 	}
 	if w.reserved {
@@ -218,13 +218,13 @@ func (b *blockWriter) flush() error {
 	content := b.buf[blockHeader:]
 	binary.LittleEndian.PutUint32(b.buf, uint32(len(content)))
 	binary.LittleEndian.PutUint32(b.buf[4:], blockChecksum(b.count, content))
-	err := b.put(b.buf)
+	err := b.writeWithPeriodicSync(b.buf)
 	b.buf = b.buf[:0]
 	b.count++
 	return err
 }
 
-func (b *blockWriter) put(p []byte) error {
+func (b *blockWriter) writeWithPeriodicSync(p []byte) error {
 	_, err := b.f.WriteAt(p, b.off)
 	b.off += int64(len(p))
 	if err == nil && b.off-b.synced >= syncEvery {

@@ -47,7 +47,7 @@ type aioContext struct {
 	batch   [1]*iocb
 	outcome ioEvent
 	counter [8]byte
-	isDone  func(fd uintptr) bool // aioContext.read, bound once so that an fsync does not allocate
+	isDone  func(fd uintptr) bool // aioContext.tryReadEventfd, bound once so that an fsync does not allocate
 }
 
 // ringPool holds the unused rings of one kind. It never shrinks, so there are as many rings as were ever in use at the same
@@ -75,7 +75,7 @@ func (r *ringPool[R]) acquire() *R {
 	}
 	ring, err := r.create()
 	// Unless the machine has only run out of a resource, a failure means that rings are not permitted or not supported.
-	r.unsupported = err != nil && !IsExhausted(err)
+	r.unsupported = err != nil && !IsOutOfResources(err)
 	return ring
 }
 
@@ -91,7 +91,7 @@ func newAIOContext() (*aioContext, error) {
 		return nil, err
 	}
 	r := &aioContext{event: os.NewFile(uintptr(fd), "eventfd"), eventfd: uint32(fd)}
-	r.isDone = r.read
+	r.isDone = r.tryReadEventfd
 	if r.raw, err = r.event.SyscallConn(); err != nil {
 		return nil, errors.Join(err, r.event.Close())
 	}
@@ -101,9 +101,9 @@ func newAIOContext() (*aioContext, error) {
 	return r, nil
 }
 
-// read reads the eventfd. It returns false while the eventfd is zero, and Go's poller then calls it again when that
+// tryReadEventfd reads the eventfd. It returns false while the eventfd is zero, and Go's poller then calls it again when that
 // changes.
-func (r *aioContext) read(fd uintptr) bool {
+func (r *aioContext) tryReadEventfd(fd uintptr) bool {
 	_, _, e := unix.RawSyscall(unix.SYS_READ, fd, uintptr(unsafe.Pointer(&r.counter[0])), uintptr(len(r.counter)))
 	return e != unix.EAGAIN
 }
@@ -133,11 +133,11 @@ func (r *aioContext) fsync(fd uintptr) error {
 	}
 	// The kernel stores the result before it signals the eventfd, so this does not wait.
 	n, _, e := unix.RawSyscall6(unix.SYS_IO_GETEVENTS, r.id, 0, 1, uintptr(unsafe.Pointer(&r.outcome)), 0, 0)
-	return r.check(int(n), e)
+	return r.fsyncResult(int(n), e)
 }
 
-// check returns the result of an fsync. n is the number of results that the kernel returned.
-func (r *aioContext) check(n int, e unix.Errno) error {
+// fsyncResult returns the result of an fsync. n is the number of results that the kernel returned.
+func (r *aioContext) fsyncResult(n int, e unix.Errno) error {
 	switch {
 	case e != 0:
 		return e

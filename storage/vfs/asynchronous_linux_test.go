@@ -73,10 +73,10 @@ func TestRingsAreReused(t *testing.T) {
 // although the data is lost.
 func TestFailedSyncIsReported(t *testing.T) {
 	r := aioContext{outcome: ioEvent{result: -int64(unix.EIO)}}
-	if err := r.check(1, 0); !errors.Is(err, unix.EIO) {
+	if err := r.fsyncResult(1, 0); !errors.Is(err, unix.EIO) {
 		t.Errorf("got %v, want EIO", err)
 	}
-	if err := r.check(0, 0); !errors.Is(err, errNoOutcome) {
+	if err := r.fsyncResult(0, 0); !errors.Is(err, errNoOutcome) {
 		t.Errorf("without a result: got %v", err)
 	}
 	broken := ringFor(t)

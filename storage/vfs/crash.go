@@ -7,11 +7,11 @@ import (
 	"slices"
 )
 
-// Crash returns what remains of m after a power cut. Everything that Sync and SyncDir have covered survives. The random
+// CloneAfterPowerCut returns what remains of m after a power cut. Everything that Sync and SyncDir have covered survives. The random
 // generator decides about the rest: each unsynced sector has its old, its current or an intermediate content, and each
 // unsynced creation, rename or removal of a file either survives or is lost. All locks are released. m itself does not
 // change.
-func (m *Memory) Crash(rng *rand.Rand) *Memory {
+func (m *Memory) CloneAfterPowerCut(rng *rand.Rand) *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	after := NewMemory()
@@ -30,23 +30,23 @@ func (m *Memory) Crash(rng *rand.Rand) *Memory {
 		}
 		n := survived[name]
 		if copies[n] == nil {
-			copies[n] = n.crash(rng)
+			copies[n] = n.cloneAfterPowerCut(rng)
 		}
 		after.names[name], after.durable[name] = copies[n], copies[n]
 	}
 	return after
 }
 
-// Kill simulates that the process dies but the machine keeps running. It releases all locks.
+// SimulateProcessDeath simulates that the process dies but the machine keeps running. It releases all locks.
 // Everything written remains in the page cache, durable or not.
-func (m *Memory) Kill() {
+func (m *Memory) SimulateProcessDeath() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	clear(m.locks)
 	m.held = handles{}
 }
 
-func (n *inode) crash(rng *rand.Rand) *inode {
+func (n *inode) cloneAfterPowerCut(rng *rand.Rand) *inode {
 	if n.dir {
 		return &inode{dir: true}
 	}

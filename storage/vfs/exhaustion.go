@@ -12,10 +12,10 @@ import (
 // changed, and a later attempt may succeed. Only Windows refuses operations for that reason.
 var ErrInUse = errors.New("another program has the file open")
 
-// IsExhausted reports whether an operation failed only because the machine has run out of file descriptors, memory or disk
-// space. Then nothing was lost, and the caller may repeat the operation. IsExhausted always returns false for a failed Sync
+// IsOutOfResources reports whether an operation failed only because the machine has run out of file descriptors, memory or disk
+// space. Then nothing was lost, and the caller may repeat the operation. IsOutOfResources always returns false for a failed Sync
 // (rule failed-sync-is-final).
-func IsExhausted(err error) bool {
+func IsOutOfResources(err error) bool {
 	var pathErr *fs.PathError
 	if errors.As(err, &pathErr) && pathErr.Op == opSync {
 		return false

@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// ErrPowerCut is for hooks that simulate a power cut. If a Sync fails with it, Memory.Crash decides
+// ErrPowerCut is for hooks that simulate a power cut. If a Sync fails with it, Memory.CloneAfterPowerCut decides
 // what reached the disk.
 var ErrPowerCut = errors.New("power cut")
 
@@ -81,7 +81,7 @@ func (f Faulty) do(op Op, name string, base func(string) error) error {
 	return base(name)
 }
 
-func (f Faulty) file(op Op, name string, open func(string) (File, error)) (File, error) {
+func (f Faulty) openWithHook(op Op, name string, open func(string) (File, error)) (File, error) {
 	file, err := withHook(f, op, name, open)
 	if err != nil {
 		return nil, err
@@ -90,13 +90,17 @@ func (f Faulty) file(op Op, name string, open func(string) (File, error)) (File,
 }
 
 // Create implements FS.
-func (f Faulty) Create(name string) (File, error) { return f.file(OpCreate, name, f.Base.Create) }
+func (f Faulty) Create(name string) (File, error) {
+	return f.openWithHook(OpCreate, name, f.Base.Create)
+}
 
 // Open implements FS.
-func (f Faulty) Open(name string) (File, error) { return f.file(OpOpen, name, f.Base.Open) }
+func (f Faulty) Open(name string) (File, error) { return f.openWithHook(OpOpen, name, f.Base.Open) }
 
 // OpenWrite implements FS.
-func (f Faulty) OpenWrite(name string) (File, error) { return f.file(OpOpen, name, f.Base.OpenWrite) }
+func (f Faulty) OpenWrite(name string) (File, error) {
+	return f.openWithHook(OpOpen, name, f.Base.OpenWrite)
+}
 
 // Rename implements FS.
 func (f Faulty) Rename(oldName, newName string) error {

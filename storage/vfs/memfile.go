@@ -85,16 +85,16 @@ type memFile struct {
 
 var _ File = (*memFile)(nil)
 
-func (f *memFile) fail(op string, err error) error {
+func (f *memFile) pathError(op string, err error) error {
 	return &fs.PathError{Op: op, Path: f.name, Err: err}
 }
 
 func (f *memFile) checkUsable(op string, write bool) error {
 	if f.closed {
-		return f.fail(op, fs.ErrClosed)
+		return f.pathError(op, fs.ErrClosed)
 	}
 	if write && !f.writable {
-		return f.fail(op, fs.ErrPermission)
+		return f.pathError(op, fs.ErrPermission)
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (f *memFile) grow(op string, size int64) error {
 		return nil
 	}
 	if f.m.usedBytes()+more > f.m.capacity {
-		return f.fail(op, syscall.ENOSPC)
+		return f.pathError(op, syscall.ENOSPC)
 	}
 	f.n.resize(size)
 	return nil

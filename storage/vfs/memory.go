@@ -307,8 +307,8 @@ func (m *Memory) usedBytes() int64 {
 	return sum
 }
 
-// Corrupt flips one bit of a file, in the cache and on the disk.
-func (m *Memory) Corrupt(name string, offset int64) error {
+// FlipBit flips one bit of a file, in the cache and on the disk.
+func (m *Memory) FlipBit(name string, offset int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	n, err := m.lookup("corrupt", path.Clean(name))

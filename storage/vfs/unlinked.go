@@ -35,10 +35,10 @@ func IsUnlinked(open io.Closer, name string) bool {
 	return false
 }
 
-// CheckName reports whether the given name still leads to the open file. Unlike IsUnlinked, it never uses a cached lookup.
+// NameLeadsToFile reports whether the given name still leads to the open file. Unlike IsUnlinked, it never uses a cached lookup.
 // If the name does not lead there, the second result reports whether the file still exists, because it was moved or
 // hidden by a mount rather than deleted.
-func CheckName(open File, name string) (named, elsewhere bool) {
+func NameLeadsToFile(open File, name string) (named, elsewhere bool) {
 	switch f := open.(type) {
 	case osFile:
 		if same, err := nameRefersTo(name, f.File); same || err != nil {
@@ -47,9 +47,9 @@ func CheckName(open File, name string) (named, elsewhere bool) {
 		f.names.forget()
 		return false, !isDeleted(f.File)
 	case *faultyFile:
-		return CheckName(f.File, name)
+		return NameLeadsToFile(f.File, name)
 	case interface{ Unwrap() File }:
-		return CheckName(f.Unwrap(), name)
+		return NameLeadsToFile(f.Unwrap(), name)
 	}
 	return !IsUnlinked(open, name), false
 }

@@ -95,7 +95,7 @@ func outcomes(t *testing.T, scenario func(m *Memory)) map[string]bool {
 		require.NoError(t, m.MkdirAll("/d"))
 		require.NoError(t, m.SyncDir("/"))
 		scenario(m)
-		after := m.Crash(rand.New(rand.NewPCG(seed, 0)))
+		after := m.CloneAfterPowerCut(rand.New(rand.NewPCG(seed, 0)))
 		b, err := ReadFile(after, "/d/a", 1<<20)
 		if errors.Is(err, fs.ErrNotExist) {
 			seen["absent"] = true

@@ -118,10 +118,10 @@ func (r *writeRing) close() error {
 	return err
 }
 
-// write writes b, and then makes the file durable. If it returns errNotSubmitted, the write was not carried out completely
+// writeAndFsync writes b, and then makes the file durable. If it returns errNotSubmitted, the write was not carried out completely
 // and there was no fsync, so the caller may do both in another way. After any other error it is unknown what is durable,
 // and the ring must not be reused.
-func (r *writeRing) write(fd uintptr, b []byte, at int64) error {
+func (r *writeRing) writeAndFsync(fd uintptr, b []byte, at int64) error {
 	r.requests[0] = ringRequest{
 		opcode:  ringOpWrite,
 		flags:   ringLink | ringAsync | ringSkipSuccess,
@@ -161,7 +161,7 @@ func (f osFile) WriteSync(b []byte, at int64) (done bool, err error) {
 	if r == nil {
 		return false, nil
 	}
-	err = r.write(f.Fd(), b, at)
+	err = r.writeAndFsync(f.Fd(), b, at)
 	runtime.KeepAlive(f)
 	if err == nil || errors.Is(err, errNotSubmitted) {
 		writeRings.release(r)

@@ -32,14 +32,14 @@ func TestWriteRing(t *testing.T) {
 	require.NoError(t, unix.SetNonblock(int(out.Fd()), true))
 	b := bytes.Repeat([]byte("0123456789"), 1000)
 	for i := range 9 {
-		require.NoError(t, r.write(f.Fd(), b, int64(i*len(b))))
+		require.NoError(t, r.writeAndFsync(f.Fd(), b, int64(i*len(b))))
 		for name, fd := range map[string]uintptr{"file open for reading": read.Fd(), "full disk": full.Fd()} {
-			if err := r.write(fd, b, 0); !errors.Is(err, errNotSubmitted) {
+			if err := r.writeAndFsync(fd, b, 0); !errors.Is(err, errNotSubmitted) {
 				t.Errorf("%s: got %v, want errNotSubmitted", name, err)
 			}
 		}
 	}
-	if err := r.write(out.Fd(), b, 0); !errors.Is(err, errNotSubmitted) { // the pipe takes only a part
+	if err := r.writeAndFsync(out.Fd(), b, 0); !errors.Is(err, errNotSubmitted) { // the pipe takes only a part
 		t.Errorf("short write: got %v, want errNotSubmitted", err)
 	}
 	got, err := os.ReadFile(f.Name())
@@ -49,11 +49,11 @@ func TestWriteRing(t *testing.T) {
 	}
 	fd := int(r.fd)
 	r.fd = in.Fd() // the kernel refuses both
-	if err := r.write(f.Fd(), b, 0); !errors.Is(err, errNotSubmitted) {
+	if err := r.writeAndFsync(f.Fd(), b, 0); !errors.Is(err, errNotSubmitted) {
 		t.Errorf("refused: got %v, want errNotSubmitted", err)
 	}
 	r.fd = uintptr(fd)
-	require.NoError(t, r.write(f.Fd(), b, 0))
+	require.NoError(t, r.writeAndFsync(f.Fd(), b, 0))
 	require.NoError(t, errors.Join(f.Close(), read.Close(), full.Close(), in.Close(), out.Close()))
 }
 

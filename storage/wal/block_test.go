@@ -256,7 +256,7 @@ func TestInspectEndsInsideAFrame(t *testing.T) {
 		l.SetCommitted(recs[16].Zxid)
 		require.NoError(t, l.WriteSeal())
 		var got []byte
-		_, committed, err := Inspect(fsys, dir, func(r record.Record) error {
+		_, committed, err := ForEachCommittedRecord(fsys, dir, func(r record.Record) error {
 			got = append(got, r.Raw...)
 			return nil
 		})
@@ -302,7 +302,7 @@ func TestReadersSkipFewFrames(t *testing.T) {
 	for name, s := range map[string]*segment{"written": l.active(), "copied": again.active()} {
 		all := frames(t, l)
 		for i := 2; i < 298; i++ {
-			if from := s.seek(recs[i-1].Zxid); from < all[i-2].off || from > all[i].off {
+			if from := s.indexedOffsetFor(recs[i-1].Zxid); from < all[i-2].off || from > all[i].off {
 				t.Fatalf("%s: the search for the record at %d begins at %d", name, all[i].off, from)
 			}
 		}

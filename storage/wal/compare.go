@@ -30,9 +30,9 @@ func SegmentBaseZxids(fsys vfs.FS, dir string) (bases []zxid.Zxid, err error) {
 	return bases, err
 }
 
-// Find returns the last readable position at or before z in the files of a log, or the zero Position if there is none.
+// LastPositionThrough returns the last readable position at or before z in the files of a log, or the zero Position if there is none.
 // It reads only one segment, and passes that segment's records up to z to the given function, which may be nil.
-func Find(fsys vfs.FS, dir string, z zxid.Zxid, visit func(record.Record)) (Position, error) {
+func LastPositionThrough(fsys vfs.FS, dir string, z zxid.Zxid, visit func(record.Record)) (Position, error) {
 	bases, err := SegmentBaseZxids(fsys, dir)
 	bases = slices.DeleteFunc(bases, func(base zxid.Zxid) bool { return base > z })
 	if err != nil || len(bases) == 0 {
@@ -62,9 +62,9 @@ func Find(fsys vfs.FS, dir string, z zxid.Zxid, visit func(record.Record)) (Posi
 	return found, nil
 }
 
-// Has reports whether p is the log's base or one of its records. It compares the chain hash too, because two copies of
+// HasPosition reports whether p is the log's base or one of its records. It compares the chain hash too, because two copies of
 // a log that have run separately can use the same zxid for different records.
-func (l *Log) Has(p Position) (bool, error) {
+func (l *Log) HasPosition(p Position) (bool, error) {
 	l.mu.Lock()
 	holds, last := l.contains(p.Zxid), Position{l.last, l.chain}
 	l.mu.Unlock()
@@ -94,28 +94,28 @@ func (l *Log) WasReplacedOnDisk() (bool, error) {
 	l.mu.Unlock()
 	defer l.release(active)
 
-	named, elsewhere := vfs.CheckName(active.f, l.path(active.name))
+	named, elsewhere := vfs.NameLeadsToFile(active.f, l.path(active.name))
 	if named {
 		return false, nil
 	}
-	end, err := Find(l.fs, l.o.Dir, math.MaxUint64, nil)
+	end, err := LastPositionThrough(l.fs, l.o.Dir, math.MaxUint64, nil)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && end == (Position{}) {
 		return false, nil
 	}
 	var isCopy bool
 	if err == nil && end.Zxid >= active.base {
-		if isCopy, err = l.Has(end); err == nil {
+		if isCopy, err = l.HasPosition(end); err == nil {
 			return !isCopy, nil
 		}
 	} else if err == nil {
-		// The files in the directory end before the active segment. Log.Has cannot be used, because it would open an
+		// The files in the directory end before the active segment. Log.HasPosition cannot be used, because it would open an
 		// earlier segment by its name, which may now lead to the other log. Compare the files with the remembered
 		// landmarks instead.
 		if isCopy, err = known.isEarlierCopy(l.fs, l.o.Dir, end.Zxid); isCopy {
 			return false, nil
 		}
 	}
-	if vfs.IsExhausted(err) {
+	if vfs.IsOutOfResources(err) {
 		return false, fmt.Errorf("read the files in %s: %w", l.o.Dir, err)
 	}
 	// Nothing proves that the files are a copy of this log. If this log's file still exists elsewhere, report it as

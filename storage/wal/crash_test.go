@@ -178,7 +178,7 @@ func TestPowerCutEverywhere(t *testing.T) {
 			if err != nil && !errors.Is(err, vfs.ErrPowerCut) {
 				t.Fatalf("cut at %d: %v", at, err)
 			}
-			mem = mem.Crash(rng)
+			mem = mem.CloneAfterPowerCut(rng)
 			again := &faultInjector{at: rng.IntN(12), err: vfs.ErrPowerCut}
 			if l, _, err := Open(vfs.Faulty{Base: mem, Hook: again.hook}, smallSegments()); err == nil {
 				base, _ := l.Base()
@@ -188,9 +188,9 @@ func TestPowerCutEverywhere(t *testing.T) {
 			} else if !errors.Is(err, vfs.ErrPowerCut) {
 				t.Fatalf("cut at %d, seed %d: %v", at, seed, err)
 			}
-			mem = mem.Crash(rng)
+			mem = mem.CloneAfterPowerCut(rng)
 			got := reopen(t, mem, &allowed, fmt.Sprintf("cut at %d, seed %d", at, seed))
-			if kept := reopen(t, mem.Crash(rng), &allowed, "once more"); !bytes.Equal(kept, got) {
+			if kept := reopen(t, mem.CloneAfterPowerCut(rng), &allowed, "once more"); !bytes.Equal(kept, got) {
 				t.Fatalf("cut at %d, seed %d: Open reported what was not durable", at, seed)
 			}
 		}
@@ -262,7 +262,7 @@ func TestFailedOperationEverywhere(t *testing.T) {
 			t.Errorf("fault at %d: %d files stay open", at, n)
 		}
 		got := reopen(t, mem, &allowed, fmt.Sprintf("fault at %d", at))
-		kept := reopen(t, mem.Crash(rng), &allowed, fmt.Sprintf("fault at %d, then power cut", at))
+		kept := reopen(t, mem.CloneAfterPowerCut(rng), &allowed, fmt.Sprintf("fault at %d, then power cut", at))
 		if !bytes.Equal(kept, got) {
 			t.Fatalf("fault at %d: %d bytes reported, %d left by the power cut", at, len(got), len(kept))
 		}
@@ -330,7 +330,7 @@ func TestCopiedDirectoryIsSynced(t *testing.T) {
 		require.NoError(t, err)
 	}
 	mustOpen(t, to, smallSegments())
-	l, _ = mustOpen(t, to.Crash(rand.New(rand.NewPCG(1, 1))), smallSegments())
+	l, _ = mustOpen(t, to.CloneAfterPowerCut(rand.New(rand.NewPCG(1, 1))), smallSegments())
 	if got := content(t, l); !bytes.Equal(got, raw(recs)) {
 		t.Errorf("after the power cut: %d bytes, want %d", len(got), len(raw(recs)))
 	}

@@ -90,7 +90,7 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 	defer l.release(old)
 	fresh, chain, err := l.copySegmentThrough(old, z)
 	if err != nil {
-		return l.fail("truncate the log", err)
+		return l.failPermanently("truncate the log", err)
 	}
 	l.mu.Lock()
 	l.segs = l.segs[:i+1]
@@ -105,11 +105,11 @@ func (l *Log) TruncateAfter(z zxid.Zxid) error {
 			err = l.dir.Sync()
 		}
 		if err != nil {
-			return l.fail("truncate the log", errors.Join(err, fresh.f.Close()))
+			return l.failPermanently("truncate the log", errors.Join(err, fresh.f.Close()))
 		}
 	}
 	if err := l.installSegment(fresh); err != nil {
-		return l.fail("truncate the log", err)
+		return l.failPermanently("truncate the log", err)
 	}
 	l.mu.Lock()
 	l.segs[i] = fresh
@@ -150,12 +150,12 @@ func (l *Log) ResetTo(base zxid.Zxid, chain uint64) error {
 		err = l.installSegment(s)
 	}
 	if err != nil {
-		return l.fail("empty the log", err)
+		return l.failPermanently("empty the log", err)
 	}
 	l.mu.Lock()
 	old, active := l.segs, l.active()
 	l.segs, l.floor = []*segment{s}, generation
-	l.setBase(s)
+	l.resetEndToBase(s)
 	l.mu.Unlock()
 	l.release(active)
 	l.durable, l.sealed = s.end, false
@@ -170,13 +170,13 @@ func (l *Log) ResetTo(base zxid.Zxid, chain uint64) error {
 		}
 	}
 	if err = errors.Join(err, l.dir.Sync()); err != nil {
-		return l.fail("empty the log", err)
+		return l.failPermanently("empty the log", err)
 	}
 	return nil
 }
 
-// setBase makes the log end where s begins. The caller holds Log.mu.
-func (l *Log) setBase(s *segment) {
+// resetEndToBase makes the log end where s begins. The caller holds Log.mu.
+func (l *Log) resetEndToBase(s *segment) {
 	l.last, l.chain, l.spans = s.base, s.header.chain, nil
 	if s.base != 0 {
 		l.spans = record.ExtendSpans(nil, s.base)
@@ -201,5 +201,5 @@ func (l *Log) TrimThrough(z zxid.Zxid) error {
 		l.mu.Unlock()
 		l.obsolete = append(l.obsolete, old)
 	}
-	return l.purge()
+	return l.removeObsoleteSegments()
 }

@@ -37,7 +37,7 @@ func (l *Log) Scrub(from ScrubPosition, size int64) (next ScrubPosition, read in
 	}
 	s.users++
 	l.mu.Unlock()
-	err := l.open(s)
+	err := l.openPinnedSegment(s)
 	off := end
 	if err == nil {
 		// Try again after a failure, because a disk may fail a single read.
@@ -61,11 +61,11 @@ func (l *Log) CheckSegmentEnds() {
 	l.mu.Unlock()
 	c := new(cursor)
 	for _, s := range segments {
-		l.noteDamage(s, l.checkEnds(s, c))
+		l.noteDamage(s, l.checkHeaderAndLastFrames(s, c))
 	}
 }
 
-func (l *Log) checkEnds(s *segment, c *cursor) error {
+func (l *Log) checkHeaderAndLastFrames(s *segment, c *cursor) error {
 	if err := l.acquire(s); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (l *Log) checkEnds(s *segment, c *cursor) error {
 		return err
 	}
 	l.mu.Lock()
-	c.move(s, s.seek(l.last), s.end)
+	c.reset(s, s.indexedOffsetFor(l.last), s.end)
 	l.mu.Unlock()
 	return s.walk(c, s.base, func([]record.Record) (bool, error) { return true, nil })
 }
@@ -102,14 +102,14 @@ func (l *Log) scrubSegment(s *segment, c *cursor, from, end, size int64) (int64,
 			return end, err
 		}
 	}
-	c.move(s, max(from, segmentHeader), end)
+	c.reset(s, max(from, segmentHeader), end)
 	err := s.walk(c, s.base, func([]record.Record) (bool, error) { return c.off-from < size, nil })
 	return c.off, err
 }
 
 // noteDamage records that reading a segment has failed, unless the machine has only run out of a resource.
 func (l *Log) noteDamage(s *segment, err error) {
-	if err == nil || vfs.IsExhausted(err) {
+	if err == nil || vfs.IsOutOfResources(err) {
 		return
 	}
 	l.mu.Lock()
@@ -165,10 +165,10 @@ func SegmentAfterDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zx
 	return zxid.Zxid(next), zxid.Zxid(next) <= z
 }
 
-// DropDamaged removes the damaged segment of a closed log, and all segments before it. It changes nothing if
+// DropSegmentsThroughDamage removes the damaged segment of a closed log, and all segments before it. It changes nothing if
 // SegmentAfterDamage returns false. It compares only zxids, so the caller must know that the snapshot and the rest of the log
 // have all that the server has acknowledged.
-func DropDamaged(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (dropped bool, err error) {
+func DropSegmentsThroughDamage(fsys vfs.FS, dir string, damage *CorruptError, z zxid.Zxid) (dropped bool, err error) {
 	base, covered := SegmentAfterDamage(fsys, dir, damage, z)
 	if !covered {
 		return false, nil

@@ -62,7 +62,7 @@ func TestFailureInOpenLosesNoRecord(t *testing.T) {
 	for failing, failed := 1, true; failed; failing++ {
 		fsys := vfs.NewMemory()
 		last := withSegments(t, fsys, 1500).LastZxid()
-		fsys.Kill()
+		fsys.SimulateProcessDeath()
 		operations := 0
 		l, _, err := Open(vfs.Faulty{Base: fsys, Hook: func(vfs.Op, string) error {
 			if operations++; operations == failing {
@@ -83,7 +83,7 @@ func TestCheckFindsDamageInEachSegment(t *testing.T) {
 		for _, offset := range []int64{40, segmentHeader + frameHeader + 50} {
 			fsys := vfs.NewMemory()
 			l := withSegments(t, fsys, 1500)
-			require.NoError(t, fsys.Corrupt(l.path(l.segs[i].name), offset))
+			require.NoError(t, fsys.FlipBit(l.path(l.segs[i].name), offset))
 			checkAll(l)
 			damage := l.Damage()
 			require.Error(t, damage.Err, "segment %d, offset %d", i, offset)
@@ -121,7 +121,7 @@ func TestDamagedSegmentIsDroppedOnlyIfCovered(t *testing.T) {
 		snapshot zxid.Zxid
 		left     int
 	}{{3, l.LastZxid(), 4}, {1, segments[2].base - 1, 4}, {1, segments[2].base, 2}} {
-		_, err := DropDamaged(fsys, dir, &CorruptError{File: segments[step.damaged].name}, step.snapshot)
+		_, err := DropSegmentsThroughDamage(fsys, dir, &CorruptError{File: segments[step.damaged].name}, step.snapshot)
 		require.NoError(t, err)
 		names, err := segmentNames(fsys, dir)
 		require.NoError(t, err)

@@ -58,7 +58,7 @@ func TestFullDiskBeforeTheEnd(t *testing.T) {
 		last := h.last
 		later := h.noisy(5, 900, 900)
 		full = true
-		if err := l.Append(later); !vfs.IsExhausted(err) {
+		if err := l.Append(later); !vfs.IsOutOfResources(err) {
 			t.Fatalf("got %v, want no space", err)
 		}
 		if full = false; again {

@@ -15,23 +15,23 @@ type readOnly struct{ vfs.FS }
 
 func (f readOnly) OpenWrite(name string) (vfs.File, error) { return f.Open(name) }
 
-// inspectTries is how often Inspect reads a log that a server is changing.
+// inspectTries is how often ForEachCommittedRecord reads a log that a server is changing.
 const inspectTries = 10
 
 // errChanged says that a running server changed the log during a read. It does not wrap fs.ErrNotExist, which callers
 // would take to mean that the directory has no log.
 var errChanged = errors.New("the log changed while it was read; try again")
 
-// Inspect reads a log without changing it, even while a server is writing to it. It calls fn in order for
+// ForEachCommittedRecord reads a log without changing it, even while a server is writing to it. It calls fn in order for
 // every record that the log marks as committed. It returns the log's base and the last committed record.
-func Inspect(fsys vfs.FS, dir string, fn func(record.Record) error) (base, committed zxid.Zxid, err error) {
+func ForEachCommittedRecord(fsys vfs.FS, dir string, fn func(record.Record) error) (base, committed zxid.Zxid, err error) {
 	return (&inspection{fs: readOnly{fsys}, dir: dir, fn: fn}).run()
 }
 
-// InspectAll is like Inspect, but also passes the records that the log does not mark as committed yet. The mark is
+// ForEachRecord is like ForEachCommittedRecord, but also passes the records that the log does not mark as committed yet. The mark is
 // written after its records, so clients may already have been told that unmarked records are committed. It returns the
 // last record.
-func InspectAll(fsys vfs.FS, dir string, fn func(record.Record) error) (base, last zxid.Zxid, err error) {
+func ForEachRecord(fsys vfs.FS, dir string, fn func(record.Record) error) (base, last zxid.Zxid, err error) {
 	return (&inspection{fs: readOnly{fsys}, dir: dir, fn: fn, all: true}).run()
 }
 
@@ -72,13 +72,13 @@ func readUntilStable(read func() (final bool, err error)) error {
 // openReadOnly is Open with Options.ReadOnly.
 func openReadOnly(fsys vfs.FS, o Options) (l *Log, rec Recovered, err error) {
 	err = readUntilStable(func() (final bool, err error) {
-		l, rec, err = inspect(readOnly{fsys}, o)
+		l, rec, err = scanReadOnly(readOnly{fsys}, o)
 		return false, err
 	})
 	return l, rec, err
 }
 
-// inspection is the state of Inspect between its tries.
+// inspection is the state of ForEachCommittedRecord between its tries.
 type inspection struct {
 	fs              vfs.FS
 	dir             string
@@ -92,7 +92,7 @@ type inspection struct {
 
 // read passes the committed records to fn, except those that an earlier try has already passed.
 func (i *inspection) read() error {
-	l, _, err := inspect(i.fs, Options{Dir: i.dir}.withDefaults())
+	l, _, err := scanReadOnly(i.fs, Options{Dir: i.dir}.withDefaults())
 	if err != nil {
 		return err
 	}
@@ -128,13 +128,13 @@ func (i *inspection) read() error {
 	return err
 }
 
-func inspect(fsys vfs.FS, o Options) (*Log, Recovered, error) {
+func scanReadOnly(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 	l := &Log{fs: fsys, o: o}
 	names, err := fsys.List(o.Dir)
 	if err != nil {
 		return nil, Recovered{}, fmt.Errorf("%w: %w", ErrMissing, err)
 	}
-	_, err = l.openSegments(names)
+	_, err = l.readSegmentHeaders(names)
 	if err == nil && len(l.segs) == 0 {
 		err = fmt.Errorf("%w: %s has no segment", ErrMissing, o.Dir)
 	}

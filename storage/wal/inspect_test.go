@@ -34,7 +34,7 @@ func TestInspectWhileTheLogIsOpen(t *testing.T) {
 	l.SetCommitted(zxid.New(1, 70))
 	require.NoError(t, l.WriteSeal())
 	var got []zxid.Zxid
-	base, committed, err := Inspect(fs, "/log", func(r record.Record) error {
+	base, committed, err := ForEachCommittedRecord(fs, "/log", func(r record.Record) error {
 		got = append(got, r.Zxid)
 		return nil
 	})
@@ -69,7 +69,7 @@ func TestInspectWhileSegmentsAreRemoved(t *testing.T) {
 			return nil
 		}}
 		var got zxid.Zxid
-		_, committed, err := Inspect(running, dir, func(r record.Record) error {
+		_, committed, err := ForEachCommittedRecord(running, dir, func(r record.Record) error {
 			got = r.Zxid
 			return nil
 		})
@@ -98,7 +98,7 @@ func TestInspectWhileTheLogGrows(t *testing.T) {
 		}
 		return nil
 	}}
-	_, _, err := Inspect(running, dir, func(record.Record) error { return nil })
+	_, _, err := ForEachCommittedRecord(running, dir, func(record.Record) error { return nil })
 	assert.NoError(t, err)
 	require.NoError(t, l.Close())
 }
@@ -113,7 +113,7 @@ func TestInspectWhileSegmentsAreReused(t *testing.T) {
 	require.NoError(t, l.WriteSeal())
 	last := h.last
 	read := 0
-	_, _, err := Inspect(disk, dir, func(record.Record) error {
+	_, _, err := ForEachCommittedRecord(disk, dir, func(record.Record) error {
 		if read++; read == 1 {
 			require.NoError(t, l.TrimThrough(last))
 			mustAppend(t, l, h.noisy(100, 500, 500))

@@ -27,9 +27,9 @@ func (m *knownPositions) add(p Position) {
 	*m = append(*m, p)
 }
 
-// addFrom adds those of the records that are landmarks. The argument 'previous' is the position just before the first
+// addEpochBoundaries adds those of the records that are landmarks. The argument 'previous' is the position just before the first
 // record.
-func (m *knownPositions) addFrom(previous Position, recs []record.Record) {
+func (m *knownPositions) addEpochBoundaries(previous Position, recs []record.Record) {
 	if len(recs) == 0 || previous.Zxid.Counter() >= firstRecords && recs[len(recs)-1].Zxid.Epoch() == previous.Zxid.Epoch() {
 		return
 	}
@@ -50,7 +50,7 @@ func (m knownPositions) isEarlierCopy(fsys vfs.FS, dir string, end zxid.Zxid) (b
 	if err != nil || len(bases) == 0 {
 		return false, err
 	}
-	shared, err := Find(fsys, dir, max(slices.Max(bases), zxid.New(end.Epoch(), firstRecords)), nil)
+	shared, err := LastPositionThrough(fsys, dir, max(slices.Max(bases), zxid.New(end.Epoch(), firstRecords)), nil)
 	reachesEnd := func(p Position) bool { return p.Zxid.Epoch() == end.Epoch() && p.Zxid >= end }
 	return err == nil && slices.Contains(m, shared) && slices.ContainsFunc(m, reachesEnd), err
 }

@@ -65,7 +65,7 @@ type Log struct {
 	floor           uint64     // see header.floor
 	next            spare      // the file of the next segment, if it is ready
 	spares          []string   // further files for segments
-	obsolete        []*segment // files that are no longer part of the log, and wait for Log.purge; oldest first
+	obsolete        []*segment // files that are no longer part of the log, and wait for Log.removeObsoleteSegments; oldest first
 	spareCount      int        // number for the next spare's name
 	noFileIdentity  bool       // the file system cannot tell whether a name still refers to an open file
 	// activePath caches the path of the active segment, so that IsActiveSegmentUnlinked need not build it before every write.
@@ -89,8 +89,8 @@ func (l *Log) active() *segment { return l.segs[len(l.segs)-1] }
 
 func (l *Log) path(name string) string { return path.Join(l.o.Dir, name) }
 
-// fail makes the log refuse all further changes (rule failed-sync-is-final).
-func (l *Log) fail(op string, err error) error {
+// failPermanently makes the log refuse all further changes (rule failed-sync-is-final).
+func (l *Log) failPermanently(op string, err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	err = fmt.Errorf("%s: %w", op, withoutSpareName(err))
@@ -114,7 +114,7 @@ func (l *Log) Committed() zxid.Zxid { return l.committed }
 
 // Append writes records after the last one, without making them durable. It refuses records that
 // leave a gap (ErrGap) or belong to another history (ErrChain), and fails if there is no disk space or no file
-// descriptor for a new segment (vfs.IsExhausted). In these cases it adds nothing, and the log stays usable.
+// descriptor for a new segment (vfs.IsOutOfResources). In these cases it adds nothing, and the log stays usable.
 func (l *Log) Append(recs []record.Record) error { return l.append(recs, false) }
 
 // AppendBeforeSync is like Append, for a caller that calls Sync next. Where possible, it writes and fsyncs in one step, which
@@ -153,7 +153,7 @@ func (l *Log) append(recs []record.Record, fsyncNext bool) error {
 	s := l.active()
 	l.encode(s, recs, l.durable)
 	l.onlySealsDirty = false
-	if err := l.write(s, fsyncNext); err != nil {
+	if err := l.writeBufferedFrames(s, fsyncNext); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -162,7 +162,7 @@ func (l *Log) append(recs []record.Record, fsyncNext bool) error {
 	for i := range recs {
 		l.spans = record.ExtendSpans(l.spans, recs[i].Zxid)
 	}
-	l.landmarks.addFrom(Position{l.last, l.chain}, recs)
+	l.landmarks.addEpochBoundaries(Position{l.last, l.chain}, recs)
 	l.last, l.chain, l.sealed = last, chain, false
 	l.stats.Batches++
 	l.stats.Records += uint64(len(recs))
@@ -173,13 +173,13 @@ func (l *Log) append(recs []record.Record, fsyncNext bool) error {
 	return nil
 }
 
-// write writes l.buf after the last frame of s. With fsyncNext, it makes s durable if that can be done in one step.
-func (l *Log) write(s *segment, fsyncNext bool) error {
+// writeBufferedFrames writes l.buf after the last frame of s. With fsyncNext, it makes s durable if that can be done in one step.
+func (l *Log) writeBufferedFrames(s *segment, fsyncNext bool) error {
 	end, done := s.end+int64(len(l.buf)), false
 	var err error
 	if f, ok := s.f.(vfs.SyncWriter); ok && fsyncNext {
 		if done, err = f.WriteSync(l.buf, s.end); err != nil {
-			return l.fail("sync "+s.name, err)
+			return l.failPermanently("sync "+s.name, err)
 		}
 	}
 	if !done {
@@ -188,11 +188,11 @@ func (l *Log) write(s *segment, fsyncNext bool) error {
 	switch {
 	// A copy-on-write file system can run out of space here. That is not final, because the next write overwrites this
 	// partial one.
-	case vfs.IsExhausted(err):
+	case vfs.IsOutOfResources(err):
 		l.partialWriteEnd = max(l.partialWriteEnd, end)
 		return fmt.Errorf("write %s: %w", s.name, withoutSpareName(err))
 	case err != nil:
-		return l.fail("write "+s.name, err)
+		return l.failPermanently("write "+s.name, err)
 	case done:
 		l.durable = end
 	}
@@ -266,7 +266,7 @@ func (l *Log) fsyncFrames() error {
 		return nil
 	}
 	if err := s.f.Sync(); err != nil {
-		return l.fail("sync "+s.name, err)
+		return l.failPermanently("sync "+s.name, err)
 	}
 	l.durable = s.end
 	return nil
@@ -294,7 +294,7 @@ func (l *Log) SealWithoutFsync() error {
 	return l.appendSealFrame(false)
 }
 
-// appendSealFrame adds a seal, a frame without records, to the active segment. fsyncNext means the same as in Log.write.
+// appendSealFrame adds a seal, a frame without records, to the active segment. fsyncNext means the same as in Log.writeBufferedFrames.
 func (l *Log) appendSealFrame(fsyncNext bool) error {
 	s := l.active()
 	// If earlier frames are not durable yet, this seal cannot vouch for them, so WriteSeal must add another one later.
@@ -302,7 +302,7 @@ func (l *Log) appendSealFrame(fsyncNext bool) error {
 	coversAll := l.durable == s.end
 	l.buf = append(l.buf[:0], make([]byte, frameHeader)...)
 	putFrame(l.buf, s.end, s.generation, frame{durable: l.durable, committed: l.committed})
-	if err := l.write(s, fsyncNext); err != nil {
+	if err := l.writeBufferedFrames(s, fsyncNext); err != nil {
 		return err
 	}
 	l.mu.Lock()

@@ -252,7 +252,7 @@ func TestRebase(t *testing.T) {
 		t.Errorf("after Rebase: got %+v", rec)
 	}
 	require.NoError(t, l.Close())
-	require.NoError(t, fsys.Corrupt(dir+"/"+segmentName(zxid.New(7, 3)), 20))
+	require.NoError(t, fsys.FlipBit(dir+"/"+segmentName(zxid.New(7, 3)), 20))
 	if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("rotten header: got %v, want ErrCorrupt", err)
 	}
@@ -350,7 +350,7 @@ func TestNoDescriptors(t *testing.T) {
 		l.spares = nil
 		before := l.LastZxid()
 		exhausted = true
-		if err := step.do(); !vfs.IsExhausted(err) || l.LastZxid() != before {
+		if err := step.do(); !vfs.IsOutOfResources(err) || l.LastZxid() != before {
 			t.Fatalf("%s: got %v and the last record %v, want no descriptor and %v", step.name, err, l.LastZxid(), before)
 		}
 		exhausted = false
@@ -522,7 +522,7 @@ func TestSealAgainAfterACommit(t *testing.T) {
 	}
 	l.SetCommitted(h.last)
 	require.NoError(t, l.WriteSeal())
-	after := fsys.Crash(rand.New(rand.NewPCG(1, 1)))
+	after := fsys.CloneAfterPowerCut(rand.New(rand.NewPCG(1, 1)))
 	l, rec := mustOpen(t, after, smallSegments())
 	if l.Committed() != h.last || rec.Last != h.last {
 		t.Errorf("got committed %v, last %v, want %v", l.Committed(), rec.Last, h.last)

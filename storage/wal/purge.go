@@ -13,9 +13,9 @@ import (
 // On Windows, a file cannot be renamed or removed while another program, such as a backup tool, has it open. That loses
 // nothing, so the log works around such a file.
 
-// purge retires the obsolete segments. If one is in use, it and the later ones stay for the next
+// removeObsoleteSegments retires the obsolete segments. If one is in use, it and the later ones stay for the next
 // call, and the log remains usable.
-func (l *Log) purge() error {
+func (l *Log) removeObsoleteSegments() error {
 	for len(l.obsolete) > 0 {
 		// Remove one at a time, because a crash must not restore an older segment without the next one.
 		err := l.removeOrRecycle(l.obsolete[0])
@@ -26,16 +26,16 @@ func (l *Log) purge() error {
 			err = l.dir.Sync()
 		}
 		if err != nil {
-			return l.fail("trim the log", err)
+			return l.failPermanently("trim the log", err)
 		}
 		l.obsolete = slices.Delete(l.obsolete, 0, 1)
 	}
 	return nil
 }
 
-// renameSpare gives a new, durable segment its final name. Until then, its file has the name of a spare. If another
+// renameToSegmentName gives a new, durable segment its final name. Until then, its file has the name of a spare. If another
 // program has the spare file open, a copy of it gets the final name, and the next purge removes the spare.
-func (l *Log) renameSpare(s *segment) error {
+func (l *Log) renameToSegmentName(s *segment) error {
 	name := segmentName(s.base)
 	err := l.fs.Rename(l.path(s.name), l.path(name))
 	if errors.Is(err, vfs.ErrInUse) {

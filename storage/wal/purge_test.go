@@ -150,7 +150,7 @@ func TestTruncationWithASpareInUseSurvivesAPowerCut(t *testing.T) {
 	memory, ok := l.files.FS.(*vfs.Memory)
 	require.True(t, ok)
 	for seed := range uint64(10) {
-		restarted, _ := mustOpen(t, memory.Crash(rand.New(rand.NewPCG(seed, 1))), smallSegments())
+		restarted, _ := mustOpen(t, memory.CloneAfterPowerCut(rand.New(rand.NewPCG(seed, 1))), smallSegments())
 		require.Equal(t, kept, content(t, restarted))
 	}
 }

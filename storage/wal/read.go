@@ -8,14 +8,14 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// locate returns the segment with the record after z and keeps its file open until the caller calls release. It returns
+// openSegmentAfter returns the segment with the record after z and keeps its file open until the caller calls release. It returns
 // nil if z is the last record.
-func (l *Log) locate(z zxid.Zxid) (s *segment, from, end int64, err error) {
+func (l *Log) openSegmentAfter(z zxid.Zxid) (s *segment, from, end int64, err error) {
 	s, from, end, err = l.pinSegmentAfter(z)
 	if s == nil {
 		return nil, 0, 0, err
 	}
-	if err := l.open(s); err != nil {
+	if err := l.openPinnedSegment(s); err != nil {
 		l.noteDamage(s, err)
 		return nil, 0, 0, err
 	}
@@ -40,12 +40,12 @@ func (l *Log) pinSegmentAfter(z zxid.Zxid) (s *segment, from, end int64, err err
 		return nil, 0, 0, ErrClosed
 	}
 	s.users++
-	return s, s.seek(z), s.end, nil
+	return s, s.indexedOffsetFor(z), s.end, nil
 }
 
-// ContinuesFrom reports whether the log has the record z, or begins at or after it. Comparing z with the last record is not
+// ContainsOrStartsAfter reports whether the log has the record z, or begins at or after it. Comparing z with the last record is not
 // enough: the log may end in a later epoch that has branched off before z (rule compare-epochs-not-zxids).
-func (l *Log) ContinuesFrom(z zxid.Zxid) bool {
+func (l *Log) ContainsOrStartsAfter(z zxid.Zxid) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return z < l.segs[0].base || l.contains(z)
@@ -79,7 +79,7 @@ func (l *Log) segmentOf(z zxid.Zxid) int {
 func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 	start := len(dst)
 	for {
-		s, from, end, err := l.locate(after)
+		s, from, end, err := l.openSegmentAfter(after)
 		if err != nil && len(dst) > start {
 			// The log may have been truncated in the meantime. The records read so far are valid, and an error that
 			// persists is returned by the next call.
@@ -111,7 +111,7 @@ func (l *Log) Read(after zxid.Zxid, maxBytes int, dst []byte) ([]byte, error) {
 // ForEach calls fn for all records that follow the given zxid, several at a time. They are valid only during the call.
 func (l *Log) ForEach(after zxid.Zxid, fn func([]record.Record) error) error {
 	for {
-		s, from, end, err := l.locate(after)
+		s, from, end, err := l.openSegmentAfter(after)
 		if err != nil || s == nil {
 			return err
 		}

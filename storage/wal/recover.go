@@ -38,7 +38,7 @@ func Open(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 	if o.ReadOnly {
 		return openReadOnly(fsys, o.withDefaults())
 	}
-	l, err := Scan(fsys, o)
+	l, err := OpenUnrepaired(fsys, o)
 	if err != nil {
 		return nil, Recovered{}, err
 	}
@@ -49,16 +49,16 @@ func Open(fsys vfs.FS, o Options) (*Log, Recovered, error) {
 	return l, rec, nil
 }
 
-// scanned is what Scan leaves for Repair.
+// scanned is what OpenUnrepaired leaves for Repair.
 type scanned struct {
 	scan        scanner
 	names       []string
 	invalidated []*segment
 }
 
-// Scan is the first half of Open, and changes no file. So the caller can read the log before it decides whether to call
+// OpenUnrepaired is the first half of Open, and changes no file. So the caller can read the log before it decides whether to call
 // Repair or Close.
-func Scan(fsys vfs.FS, o Options) (*Log, error) {
+func OpenUnrepaired(fsys vfs.FS, o Options) (*Log, error) {
 	o = o.withDefaults()
 	if o.ReadOnly {
 		l, _, err := openReadOnly(fsys, o)
@@ -66,7 +66,7 @@ func Scan(fsys vfs.FS, o Options) (*Log, error) {
 	}
 	l := &Log{fs: fsys, o: o}
 	if o.Create {
-		if err := makeDir(fsys, o.Dir); err != nil {
+		if err := mkdirDurably(fsys, o.Dir); err != nil {
 			return nil, err
 		}
 	}
@@ -77,7 +77,7 @@ func Scan(fsys vfs.FS, o Options) (*Log, error) {
 	if l.dir, err = fsys.OpenDir(o.Dir); err != nil {
 		return nil, fmt.Errorf("open the log: %w", err)
 	}
-	invalidated, err := l.openSegments(names)
+	invalidated, err := l.readSegmentHeaders(names)
 	if err != nil {
 		return nil, l.closeWithError(err)
 	}
@@ -163,15 +163,15 @@ func (l *Log) Repair() (Recovered, error) {
 	return Recovered{Last: l.last, Rewritten: scan.maybeTorn, Torn: scan.torn}, nil
 }
 
-// openSegments reads the header of every segment. It returns the ones that a ResetTo invalidated, and puts
+// readSegmentHeaders reads the header of every segment. It returns the ones that a ResetTo invalidated, and puts
 // the others into l.segs.
-func (l *Log) openSegments(names []string) (invalidated []*segment, err error) {
+func (l *Log) readSegmentHeaders(names []string) (invalidated []*segment, err error) {
 	for _, name := range names {
 		base, ok := vfs.ParseNumberedName(segmentPrefix, name)
 		if !ok || zxid.Zxid(base) < l.o.From {
 			continue
 		}
-		s, err := l.openSegment(name, zxid.Zxid(base))
+		s, err := l.readSegmentHeader(name, zxid.Zxid(base))
 		if err != nil {
 			return nil, err
 		}
@@ -191,7 +191,7 @@ func (l *Log) openSegments(names []string) (invalidated []*segment, err error) {
 	return invalidated, nil
 }
 
-func (l *Log) openSegment(name string, base zxid.Zxid) (*segment, error) {
+func (l *Log) readSegmentHeader(name string, base zxid.Zxid) (*segment, error) {
 	f, err := l.fs.OpenWrite(l.path(name))
 	if err != nil {
 		return nil, err
@@ -256,7 +256,7 @@ func (l *Log) closeWithError(err error) error {
 	return errors.Join(err, l.closeFiles())
 }
 
-func makeDir(fsys vfs.FS, dir string) error {
+func mkdirDurably(fsys vfs.FS, dir string) error {
 	if err := fsys.MkdirAll(dir); err != nil {
 		return err
 	}

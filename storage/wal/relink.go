@@ -85,14 +85,14 @@ func (l *Log) RecreateActiveSegment() error {
 		return err
 	}
 	fresh, _, err := l.copySegmentThrough(old, l.last)
-	if vfs.IsExhausted(err) {
+	if vfs.IsOutOfResources(err) {
 		return err
 	}
 	if err != nil {
 		return l.rotate() // the old segment cannot be copied, because its content is damaged too
 	}
 	if err := l.installSegment(fresh); err != nil {
-		return l.fail("replace "+old.name, err)
+		return l.failPermanently("replace "+old.name, err)
 	}
 	fresh.damage = errUnlinked(old.name)
 	l.mu.Lock()
@@ -107,7 +107,7 @@ func (l *Log) RecreateActiveSegment() error {
 
 // reopenDir opens Log.dir again by its path, and creates the directory if it is missing.
 func (l *Log) reopenDir() error {
-	if err := makeDir(l.fs, l.o.Dir); err != nil {
+	if err := mkdirDurably(l.fs, l.o.Dir); err != nil {
 		return err
 	}
 	dir, err := l.fs.OpenDir(l.o.Dir)

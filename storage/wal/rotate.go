@@ -97,7 +97,7 @@ func (l *Log) beginSegment(h header) (*segment, error) {
 func (l *Log) installSegment(s *segment) error {
 	err := s.f.Sync()
 	if err == nil {
-		err = l.renameSpare(s)
+		err = l.renameToSegmentName(s)
 	}
 	if err == nil {
 		s.name = segmentName(s.base)
@@ -138,7 +138,7 @@ func (l *Log) rotate() error {
 		err = l.installSegment(s)
 	}
 	if err != nil {
-		return l.fail("begin a log segment", err)
+		return l.failPermanently("begin a log segment", err)
 	}
 	full := l.active()
 	l.mu.Lock()

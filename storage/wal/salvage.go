@@ -49,8 +49,8 @@ func Salvage(fsys vfs.FS, dir string, fn func(record.Record) error) (damage []*C
 	return damage, nil
 }
 
-// LastRecord returns the last readable record of a log, or its base. It reads only the newest segment, even while it is written.
-func LastRecord(fsys vfs.FS, dir string) (zxid.Zxid, error) {
+// LastReadableZxid returns the last readable record of a log, or its base. It reads only the newest segment, even while it is written.
+func LastReadableZxid(fsys vfs.FS, dir string) (zxid.Zxid, error) {
 	names, err := segmentNames(fsys, dir)
 	if err != nil || len(names) == 0 {
 		return 0, err
@@ -75,7 +75,7 @@ type salvager struct {
 	damage *CorruptError // the first damage found in the segment
 }
 
-func (s *salvager) skip(off int64, reason string) {
+func (s *salvager) noteSkippedDamage(off int64, reason string) {
 	if s.damage == nil {
 		s.damage = &CorruptError{File: s.name, Offset: off, After: s.last, Reason: reason}
 	}
@@ -92,7 +92,7 @@ func (s *salvager) read(f vfs.File, floor uint64) error {
 	case formats.IsUnknown(err):
 		return err
 	case err != nil:
-		s.skip(0, errHeader.Error())
+		s.noteSkippedDamage(0, errHeader.Error())
 		if size < segmentHeader+frameHeader {
 			return nil
 		}
@@ -106,14 +106,14 @@ func (s *salvager) read(f vfs.File, floor uint64) error {
 		return nil // a ResetTo has invalidated this segment
 	}
 	for off := int64(segmentHeader); off >= 0; {
-		off, err = s.frame(w, off, h)
+		off, err = s.salvageNextFrame(w, off, h)
 	}
 	return err
 }
 
-// frame reads the first frame at or after the given offset. It returns the offset at which to continue, or -1 at the
+// salvageNextFrame reads the first frame at or after the given offset. It returns the offset at which to continue, or -1 at the
 // end.
-func (s *salvager) frame(w *bufferedReader, off int64, segment header) (next int64, err error) {
+func (s *salvager) salvageNextFrame(w *bufferedReader, off int64, segment header) (next int64, err error) {
 	at, err := nextFrame(w, off, segment)
 	if err != nil || at < 0 {
 		return -1, err
@@ -125,7 +125,7 @@ func (s *salvager) frame(w *bufferedReader, off int64, segment header) (next int
 	h, valid := getFrame(b, at, segment)
 	valid = valid && h.length <= w.limit-at-frameHeader
 	if !valid || at != off {
-		s.skip(off, "no valid frame header")
+		s.noteSkippedDamage(off, "no valid frame header")
 	}
 	if !valid {
 		return at + 1, nil
@@ -137,7 +137,7 @@ func (s *salvager) frame(w *bufferedReader, off int64, segment header) (next int
 	}
 	records, err := s.decode(body, h)
 	if err != nil {
-		s.skip(at, err.Error())
+		s.noteSkippedDamage(at, err.Error())
 		return next, nil
 	}
 	for _, r := range records {

@@ -77,7 +77,7 @@ func (sc *scanner) scanSegment(s *segment, later []*segment) error {
 		}
 		return nil
 	}
-	if err := sc.checkEnd(s, w, st); err != nil {
+	if err := sc.classifyTail(s, w, st); err != nil {
 		return err
 	}
 	s.end -= sc.seals * frameHeader // Repair writes these seals again, because they may be in the page cache only
@@ -116,7 +116,7 @@ func (sc *scanner) scanFrames(s *segment, w *bufferedReader) (knownDurable int64
 				return knownDurable, scanEnd{off, err.Error(), h.length}, nil
 			}
 		}
-		if err := sc.addFrame(body, h.count); err != nil {
+		if err := sc.verifyFrameRecords(body, h.count); err != nil {
 			return knownDurable, scanEnd{off, err.Error(), h.length}, nil
 		}
 		knownDurable = max(knownDurable, h.durable)
@@ -131,8 +131,8 @@ func (sc *scanner) scanFrames(s *segment, w *bufferedReader) (knownDurable int64
 	}
 }
 
-// addFrame adds all records of one frame to the history, or none.
-func (sc *scanner) addFrame(body []byte, count uint32) error {
+// verifyFrameRecords adds all records of one frame to the history, or none.
+func (sc *scanner) verifyFrameRecords(body []byte, count uint32) error {
 	recs, err := record.DecodeAll(body, sc.recs[:0])
 	sc.recs = recs
 	if err != nil {
@@ -154,14 +154,14 @@ func (sc *scanner) addFrame(body []byte, count uint32) error {
 	for _, r := range recs {
 		sc.spans = record.ExtendSpans(sc.spans, r.Zxid)
 	}
-	sc.landmarks.addFrom(Position{sc.last, sc.chain}, recs)
+	sc.landmarks.addEpochBoundaries(Position{sc.last, sc.chain}, recs)
 	sc.last, sc.chain = last, chain
 	return nil
 }
 
-// checkEnd decides how the newest segment ends: normally, with a torn tail, or with corruption
+// classifyTail decides how the newest segment ends: normally, with a torn tail, or with corruption
 // (rule damage-is-not-a-torn-tail).
-func (sc *scanner) checkEnd(s *segment, w *bufferedReader, st scanEnd) error {
+func (sc *scanner) classifyTail(s *segment, w *bufferedReader, st scanEnd) error {
 	hasFrames, durable, err := findLaterFrames(w, st.off, s.header)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", s.name, err)
@@ -172,7 +172,7 @@ func (sc *scanner) checkEnd(s *segment, w *bufferedReader, st scanEnd) error {
 	}
 	if hasFrames {
 		sc.torn = &TornTail{File: s.name, Offset: st.off, After: sc.last, Reason: st.reason, Records: sc.count}
-		if sc.torn.Doubtful, err = fullyWritten(w, st); err != nil {
+		if sc.torn.Doubtful, err = hasNoZeroSector(w, st); err != nil {
 			return fmt.Errorf("read %s: %w", s.name, err)
 		}
 	}
@@ -230,8 +230,8 @@ func findFrame(b []byte, needle [12]byte) int {
 	}
 }
 
-// fullyWritten reports whether every sector of the frame at st seems to have been written.
-func fullyWritten(w *bufferedReader, st scanEnd) (bool, error) {
+// hasNoZeroSector reports whether every sector of the frame at st seems to have been written.
+func hasNoZeroSector(w *bufferedReader, st scanEnd) (bool, error) {
 	if st.length < 0 {
 		return false, nil
 	}

@@ -106,7 +106,7 @@ func testEndOfLog(t *testing.T, noise int, packed bool) {
 		}
 		for _, d := range tt.damage {
 			if d.b == nil {
-				require.NoError(t, fsys.Corrupt(first, d.off))
+				require.NoError(t, fsys.FlipBit(first, d.off))
 			} else {
 				patch(t, fsys, first, d.off, d.b)
 			}
@@ -156,11 +156,11 @@ func TestMiddleOfTheLogIsNeverRemoved(t *testing.T) {
 		if off >= headerBytes-4 && off < segmentHeader {
 			continue // unused
 		}
-		require.NoError(t, fsys.Corrupt(name, off))
+		require.NoError(t, fsys.FlipBit(name, off))
 		if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("bit flipped at %d: got %v, want ErrCorrupt", off, err)
 		}
-		require.NoError(t, fsys.Corrupt(name, off))
+		require.NoError(t, fsys.FlipBit(name, off))
 	}
 	require.NoError(t, fsys.Remove(name))
 	if _, _, err := Open(fsys, smallSegments()); !errors.Is(err, ErrCorrupt) {
@@ -174,7 +174,7 @@ func TestDamageWhileTheLogIsOpen(t *testing.T) {
 	l, _ := mustOpen(t, fsys, smallSegments())
 	var h history
 	mustAppend(t, l, h.run(4, 100))
-	require.NoError(t, fsys.Corrupt(dir+"/"+segmentName(0), segmentHeader+frameHeader+50))
+	require.NoError(t, fsys.FlipBit(dir+"/"+segmentName(0), segmentHeader+frameHeader+50))
 	if _, err := l.Read(0, 1000, nil); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Read: got %v, want ErrCorrupt", err)
 	}

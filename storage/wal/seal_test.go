@@ -17,9 +17,9 @@ func TestLazySealSurvivesTheProcess(t *testing.T) {
 		mustAppend(t, l, h.run(1, 100))
 		l.SetCommitted(h.last)
 		require.NoError(t, l.SealWithoutFsync())
-		fsys.Kill()
+		fsys.SimulateProcessDeath()
 		if damaged {
-			require.NoError(t, fsys.Corrupt(l.path(l.active().name), segmentHeader+frameHeader+50))
+			require.NoError(t, fsys.FlipBit(l.path(l.active().name), segmentHeader+frameHeader+50))
 			_, _, err := Open(fsys, smallSegments())
 			require.ErrorIs(t, err, ErrCorrupt)
 			continue
@@ -66,7 +66,7 @@ func TestCleanShutdownAfterLazySeals(t *testing.T) {
 		}
 		require.NoError(t, l.Close())
 		o.Clean = true
-		l, found := mustOpen(t, fsys.Crash(rand.New(rand.NewPCG(seed, 1))), o)
+		l, found := mustOpen(t, fsys.CloneAfterPowerCut(rand.New(rand.NewPCG(seed, 1))), o)
 		require.Equal(t, Recovered{Last: h.last}, found)
 		require.Equal(t, h.last, l.Committed())
 	}
@@ -86,13 +86,13 @@ func TestLazySealsNeedNoCopyAfterAKill(t *testing.T) {
 			require.NoError(t, l.SealWithoutFsync())
 		}
 		size := l.Bytes()
-		fsys.Kill()
+		fsys.SimulateProcessDeath()
 		l, found := mustOpen(t, fsys, o)
 		require.Equal(t, Recovered{Last: h.last}, found)
 		require.Equal(t, size, l.Bytes())
 
 		o.Clean = true
-		l, found = mustOpen(t, fsys.Crash(rand.New(rand.NewPCG(seed, 1))), o)
+		l, found = mustOpen(t, fsys.CloneAfterPowerCut(rand.New(rand.NewPCG(seed, 1))), o)
 		require.Equal(t, Recovered{Last: h.last}, found)
 		require.Equal(t, h.last, l.Committed())
 	}

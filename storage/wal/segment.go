@@ -102,14 +102,14 @@ func (l *Log) acquire(s *segment) error {
 	l.mu.Lock()
 	s.users++
 	l.mu.Unlock()
-	return l.open(s)
+	return l.openPinnedSegment(s)
 }
 
-// open opens the file of s for a caller that has counted itself among the users. After an error, the caller no longer counts.
+// openPinnedSegment opens the file of s for a caller that has counted itself among the users. After an error, the caller no longer counts.
 //
 // Opening a file may block on the disk, so Log.mu is not held during that operation (rule no-disk-under-a-lock). If the
 // segment leaves the log in the meantime, its name may belong to another file or to none, and open returns ErrTrimmed.
-func (l *Log) open(s *segment) error {
+func (l *Log) openPinnedSegment(s *segment) error {
 	l.mu.Lock()
 	isOpen := s.f != nil
 	l.mu.Unlock()
@@ -174,8 +174,8 @@ func (s *segment) indexFrame(m indexEntry, size int64) {
 	s.frameBytes += size
 }
 
-// seek returns the offset of a frame at or before the record that follows the given zxid.
-func (s *segment) seek(after zxid.Zxid) int64 {
+// indexedOffsetFor returns the offset of a frame at or before the record that follows the given zxid.
+func (s *segment) indexedOffsetFor(after zxid.Zxid) int64 {
 	i := sort.Search(len(s.index), func(i int) bool { return s.index[i].first > after })
 	if i == 0 {
 		return segmentHeader
@@ -185,12 +185,12 @@ func (s *segment) seek(after zxid.Zxid) int64 {
 
 func (s *segment) cursor(from, end int64) *cursor {
 	c := new(cursor)
-	c.move(s, from, end)
+	c.reset(s, from, end)
 	return c
 }
 
-// move makes c read a part of s. It keeps its buffers, but not their content.
-func (c *cursor) move(s *segment, from, end int64) {
+// reset makes c read a part of s. It keeps its buffers, but not their content.
+func (c *cursor) reset(s *segment, from, end int64) {
 	c.w, c.segment, c.off = bufferedReader{f: s.f, limit: end, buf: c.w.buf[:0]}, s.header, from
 }
 

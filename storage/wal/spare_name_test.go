@@ -8,7 +8,7 @@ import (
 )
 
 func TestErrorsDoNotNameARenamedSpare(t *testing.T) {
-	err := new(Log).fail("sync "+segmentName(0), &fs.PathError{Op: "sync", Path: "/data/log/" + sparePrefix + "1", Err: fs.ErrClosed})
+	err := new(Log).failPermanently("sync "+segmentName(0), &fs.PathError{Op: "sync", Path: "/data/log/" + sparePrefix + "1", Err: fs.ErrClosed})
 	require.ErrorIs(t, err, fs.ErrClosed)
 	require.ErrorContains(t, err, "/data/log: ")
 }

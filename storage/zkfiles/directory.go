@@ -83,7 +83,7 @@ func FindOn(fsys vfs.FS, data, logs string) (*Directory, error) {
 		if len(listed) > 0 && SameDirectory(listed[0], folder) {
 			continue
 		}
-		if err := directory.list(folder); err != nil {
+		if err := directory.addFilesFrom(folder); err != nil {
 			return nil, err
 		}
 		listed = append(listed, folder)
@@ -97,8 +97,8 @@ func FindOn(fsys vfs.FS, data, logs string) (*Directory, error) {
 	return directory, nil
 }
 
-// FirstSnapshot returns the zxid of the snapshot with which the files begin. ok is false if a log has earlier transactions.
-func (d *Directory) FirstSnapshot() (zxid int64, ok bool) {
+// OldestSnapshotIfBeforeLogs returns the zxid of the snapshot with which the files begin. ok is false if a log has earlier transactions.
+func (d *Directory) OldestSnapshotIfBeforeLogs() (zxid int64, ok bool) {
 	if len(d.snapshots) == 0 {
 		return 0, false
 	}
@@ -118,7 +118,7 @@ func SameDirectory(a, b string) bool {
 	return errA == nil && errB == nil && a == b
 }
 
-func (d *Directory) list(folder string) error {
+func (d *Directory) addFilesFrom(folder string) error {
 	names, err := d.fs.List(folder)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -178,9 +178,9 @@ func DescribeFirstPaths(paths []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(paths[:listedMax], ", "), len(paths)-listedMax)
 }
 
-// Check reads all files, and finds out what Read will use. It returns an error if they are damaged, or if transactions
+// Verify reads all files, and finds out what Read will use. It returns an error if they are damaged, or if transactions
 // are missing that must have existed.
-func (d *Directory) Check() (LoadSummary, error) {
+func (d *Directory) Verify() (LoadSummary, error) {
 	return d.Load(func() zookeeper.Receiver { return Discard{} })
 }
 
@@ -239,8 +239,8 @@ func (d *Directory) readNewestIntactSnapshot(found *LoadSummary, begin func() zo
 // first one of epoch 1.
 func beginsWithFirstTransaction(log file) bool { return log.zxid == 1 || log.zxid == 1<<32+1 }
 
-// Read passes what Check has found to a Receiver: the snapshot and all later transactions.
-func (d *Directory) Read(found *LoadSummary, to zookeeper.Receiver) error {
+// ReadVerified passes what Verify has found to a Receiver: the snapshot and all later transactions.
+func (d *Directory) ReadVerified(found *LoadSummary, to zookeeper.Receiver) error {
 	if found.Snapshot != "" {
 		if err := d.readSnapshot(found.Snapshot, to); err != nil {
 			return err
@@ -344,8 +344,8 @@ func (c *trackingReceiver) Transaction(zxid int64, entry []byte) error {
 // Discard is a Receiver that ignores everything. It is used to verify a file.
 type Discard = zookeeper.Discard
 
-// read passes an open file to a function.
-func (d *Directory) read(path string, use func(io.ReaderAt) error) error {
+// withFile passes an open file to a function.
+func (d *Directory) withFile(path string, use func(io.ReaderAt) error) error {
 	f, err := d.fs.Open(path)
 	if err != nil {
 		return err

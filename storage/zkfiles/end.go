@@ -27,10 +27,10 @@ type LogEnd struct {
 // NextLogName returns the name that ZooKeeper gives to a log that it begins now.
 func (e LogEnd) NextLogName() string { return LogName(e.Zxid + 1) }
 
-// Advance passes the transactions that the logs in a folder have after e to a function, and returns
+// ReadNewTransactions passes the transactions that the logs in a folder have after e to a function, and returns
 // their new end. What it cannot read counts as not written. It opens the files for each call,
 // because a network file system shows the writes of other machines only then.
-func (e LogEnd) Advance(folder string, each func(*zookeeper.Transaction)) LogEnd {
+func (e LogEnd) ReadNewTransactions(folder string, each func(*zookeeper.Transaction)) LogEnd {
 	e = e.readRestOfLog(folder, each)
 	for {
 		next := LogEnd{Zxid: e.Zxid, Log: e.NextLogName(), Offset: headerBytes}.readRestOfLog(folder, each)
@@ -41,7 +41,7 @@ func (e LogEnd) Advance(folder string, each func(*zookeeper.Transaction)) LogEnd
 	}
 }
 
-// readRestOfLog is Advance within one log. Unlike logReader, it does not examine the megabytes of padding
+// readRestOfLog is ReadNewTransactions within one log. Unlike logReader, it does not examine the megabytes of padding
 // after the last transaction.
 func (e LogEnd) readRestOfLog(folder string, each func(*zookeeper.Transaction)) LogEnd {
 	f, err := os.Open(filepath.Join(folder, e.Log))

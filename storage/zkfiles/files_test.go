@@ -96,9 +96,9 @@ func read(t *testing.T, dir string) (*treeReceiver, LoadSummary, error) {
 		return nil, LoadSummary{}, err
 	}
 	c := newCopy(t)
-	found, err := d.Check()
+	found, err := d.Verify()
 	if err == nil {
-		err = d.Read(&found, c)
+		err = d.ReadVerified(&found, c)
 	}
 	return c, found, err
 }
@@ -293,7 +293,7 @@ func TestUndo(t *testing.T) {
 	d, err := Find(dir, "")
 	require.NoError(t, err)
 	d.WithoutLog = true
-	if found, err := d.Check(); err != nil || found.Zxid != 0x1d {
+	if found, err := d.Verify(); err != nil || found.Zxid != 0x1d {
 		t.Errorf("got %+v, %v", found, err)
 	}
 }

@@ -38,7 +38,7 @@ func writeHeader(f vfs.File) error {
 
 // lacksHeader reports whether a log has only the beginning of a header, or only zeros.
 func (d *Directory) lacksHeader(path string) (lacks bool, err error) {
-	err = d.read(path, func(f io.ReaderAt) error {
+	err = d.withFile(path, func(f io.ReaderAt) error {
 		var header [headerBytes]byte
 		n, err := f.ReadAt(header[:], 0)
 		switch {

@@ -75,7 +75,7 @@ func TestZeroedHeaderIsDamage(t *testing.T) {
 	require.NoError(t, os.WriteFile(newest, content, 0o600))
 	d, err := Find(dir, "")
 	require.NoError(t, err)
-	_, err = d.Check()
+	_, err = d.Verify()
 	require.ErrorIs(t, err, ErrDamaged)
 	require.ErrorContains(t, err, "log.3d, byte 0: damaged: the header has only zeros")
 }

@@ -21,9 +21,9 @@ const (
 // readLog calls the given function for every transaction of a log. If a crash cut off the last transaction, the result
 // 'torn' describes it.
 func (d *Directory) readLog(path string, each func(l *logReader, zxid int64, entry []byte) error) (torn string, err error) {
-	err = d.read(path, func(f io.ReaderAt) error {
+	err = d.withFile(path, func(f io.ReaderAt) error {
 		l := &logReader{file: f, r: readerFrom(f, 0)}
-		err := l.run(func(zxid int64, entry []byte) error { return each(l, zxid, entry) })
+		err := l.forEachTransaction(func(zxid int64, entry []byte) error { return each(l, zxid, entry) })
 		if errors.As(err, new(*tornError)) {
 			torn = fmt.Sprintf("%s: the last transaction, at byte %d, which a crash cut off", path, l.at)
 		} else if err != nil {
@@ -46,7 +46,7 @@ type tornError struct{}
 
 func (*tornError) Error() string { return "the log ends inside a transaction" }
 
-func (l *logReader) run(each func(zxid int64, entry []byte) error) error {
+func (l *logReader) forEachTransaction(each func(zxid int64, entry []byte) error) error {
 	var header [headerBytes]byte
 	whole, err := l.readHeader(header[:])
 	if !whole {

@@ -45,7 +45,7 @@ func TestTail(t *testing.T) {
 	every := entries(t, "testdata/3.9.6", 0)
 	for i, entry := range every {
 		var copied bytes.Buffer
-		if err := directory.CopyTail(&copied, zxidOf(t, entry)); err != nil || !IsLog(copied.Bytes()) {
+		if err := directory.CopyTail(&copied, zxidOf(t, entry)); err != nil || !HasLogMagic(copied.Bytes()) {
 			t.Fatalf("after transaction %d: %v", i, err)
 		}
 		var got [][]byte
@@ -84,9 +84,9 @@ func TestPowerCutWhileRemoving(t *testing.T) {
 			err = errors.Join(err, findErr)
 			require.NoError(t, err)
 			done = work(directory) == nil
-			after := mem.Crash(rand.New(rand.NewPCG(1, uint64(at))))
+			after := mem.CloneAfterPowerCut(rand.New(rand.NewPCG(1, uint64(at))))
 			directory, _ = FindOn(after, "/zk", "")
-			if found, err := directory.Check(); err != nil || found.Zxid < last || done && found.Zxid != last {
+			if found, err := directory.Verify(); err != nil || found.Zxid < last || done && found.Zxid != last {
 				t.Fatalf("cut at %d: the files end at 0x%x, want 0x%x: %v", at, found.Zxid, last, err)
 			}
 			if err := work(directory); err != nil {

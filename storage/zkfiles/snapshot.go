@@ -51,7 +51,7 @@ func (s *checksumReader) Read(p []byte) (int, error) {
 
 // readSnapshot passes the content of a snapshot to a Receiver.
 func (d *Directory) readSnapshot(path string, to zookeeper.Receiver) error {
-	return d.read(path, func(f io.ReaderAt) error {
+	return d.withFile(path, func(f io.ReaderAt) error {
 		packed := readerFrom(f, 0)
 		r, err := decompressed(path, packed)
 		s := &checksumReader{r: r, sum: adler32.New()}
@@ -84,7 +84,7 @@ func (s *checksumReader) readSnapshot(to zookeeper.Receiver) (zxid int64, err er
 	} else if err != nil {
 		return 0, err
 	}
-	return s.readEnd()
+	return s.verifyTrailer()
 }
 
 // The lengths of the parts after the tree. A seal is the checksum and the slash that end each part.
@@ -94,10 +94,10 @@ const (
 	zxidBytes   = 8
 )
 
-// readEnd reads what follows the tree: a checksum of everything so far, and a slash. Newer files continue with a digest
+// verifyTrailer reads what follows the tree: a checksum of everything so far, and a slash. Newer files continue with a digest
 // of the tree and with the last zxid, each followed by another checksum. Settings of ZooKeeper can turn either of these
 // two parts off, and only the remaining length shows which parts are present.
-func (s *checksumReader) readEnd() (zxid int64, err error) {
+func (s *checksumReader) verifyTrailer() (zxid int64, err error) {
 	const longest = digestBytes + zxidBytes + 3*sealBytes
 	end, err := io.ReadAll(io.LimitReader(s.r, longest+1))
 	if err != nil {

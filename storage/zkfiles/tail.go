@@ -35,13 +35,13 @@ func (d *Directory) CopyTail(to io.Writer, after int64) error {
 	return w.Flush()
 }
 
-// IsLog reports whether a file with this beginning is a log.
-func IsLog(begin []byte) bool { return bytes.HasPrefix(begin, wire.AppendInt(nil, magicLog)) }
+// HasLogMagic reports whether a file with this beginning is a log.
+func HasLogMagic(begin []byte) bool { return bytes.HasPrefix(begin, wire.AppendInt(nil, magicLog)) }
 
 // ReadTail reads what CopyTail has written. Each entry has the bytes that the leader has sent.
 func ReadTail(from io.Reader, each func(zxid int64, entry []byte)) error {
 	l := logReader{r: bufio.NewReader(from)}
-	return l.run(func(zxid int64, _ []byte) error {
+	return l.forEachTransaction(func(zxid int64, _ []byte) error {
 		each(zxid, slices.Clone(l.entry))
 		return nil
 	})

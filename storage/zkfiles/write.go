@@ -13,10 +13,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire/zookeeper"
 )
 
-// Write creates a data directory for ZooKeeper. All servers of an ensemble can start with copies of it, and take their
+// CreateDataDir creates a data directory for ZooKeeper. All servers of an ensemble can start with copies of it, and take their
 // epoch from the snapshot. The directory has no file currentEpoch, because that file would make a standalone server's
 // files look like those of an ensemble member.
-func Write(dir string, contents *zookeeper.Contents) error {
+func CreateDataDir(dir string, contents *zookeeper.Contents) error {
 	folder := filepath.Join(dir, "version-2")
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return err
@@ -61,9 +61,9 @@ func WriteSnapshotOf(f io.Writer, last int64, tree func(io.Writer) (digest uint6
 	return err
 }
 
-// WriteTree writes a snapshot file, as ZooKeeper did before 3.6. The given function must write the tree in the format
+// WriteLegacySnapshot writes a snapshot file, as ZooKeeper did before 3.6. The given function must write the tree in the format
 // in which a leader sends it.
-func WriteTree(f io.Writer, tree func(io.Writer) error) error {
+func WriteLegacySnapshot(f io.Writer, tree func(io.Writer) error) error {
 	b := bufio.NewWriterSize(f, 1<<18)
 	if err := (&checksumWriter{b, adler32.New()}).writeTree(tree); err != nil {
 		return err

@@ -38,7 +38,7 @@ func diskScenarios() []scenario {
 	}
 }
 
-// cutPower cuts the power of these servers at once and restores it.
+// armPowerCut cuts the power of these servers at once and restores it.
 func (f *fixture) cutPower(servers ...*processes.Server) {
 	f.Helper()
 	f.powerOff(servers...)

@@ -39,7 +39,7 @@ func (m *machine) storedWrites() map[string]bool {
 			note(r.Body())
 			return nil
 		})
-		if state, err := disk.ReadState(vfs.OS{}, alone, name, tree.OneByOne); err == nil {
+		if state, err := disk.ReadSnapshotState(vfs.OS{}, alone, name, tree.OneByOne); err == nil {
 			for n := range state.Tree.MirrorNodes {
 				note(n.Path)
 			}

@@ -146,7 +146,7 @@ func newest(t *testing.T, ensemble string) (dir string) {
 		d := filepath.Join(ensemble, fmt.Sprint(i+1))
 		f, err := zkfiles.Find(filepath.Join(d, "data"), filepath.Join(d, "logs"))
 		require.NoError(t, err)
-		if found, err := f.Check(); err != nil {
+		if found, err := f.Verify(); err != nil {
 			t.Fatal(err)
 		} else if found.Zxid > last {
 			last, dir = found.Zxid, d

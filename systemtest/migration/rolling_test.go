@@ -46,7 +46,7 @@ func newHosts(t *testing.T, znodes int, configuration compatibility.Configuratio
 		if znodes == 0 {
 			break
 		}
-		require.NoError(t, zkfiles.Write(fmt.Sprintf("%s/%d/data", dir, i+1), largeTree(znodes)))
+		require.NoError(t, zkfiles.CreateDataDir(fmt.Sprintf("%s/%d/data", dir, i+1), largeTree(znodes)))
 	}
 	configuration.StartTime = 3 * time.Minute // reading a large tree takes long on a busy machine
 	if configuration.Java = smallJava; znodes > 100_000 {
@@ -70,7 +70,7 @@ func (p *hosts) checkFiles(i int) (zkfiles.LoadSummary, error) {
 		return zkfiles.LoadSummary{}, err
 	}
 	directory.WithoutLog = true
-	return directory.Check()
+	return directory.Verify()
 }
 
 // swap replaces the program on machine i by the other one, and waits until that serves.

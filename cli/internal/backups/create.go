@@ -70,12 +70,12 @@ of the directory's last transaction as its name.`,
 			}
 			m.follow.Cluster, m.follow.Encrypted = given, env.Cluster.Encrypted()
 			if zooCfg != "" || settings != "" {
-				if err := m.follow.UseKeysOf(zooCfg, settings); err != nil {
+				if err := m.follow.LoadCredentialsFromConfig(zooCfg, settings); err != nil {
 					return console.Failed(err)
 				}
 			} else if m.follow.TLS == "" && given.HasInstalledServer(ctx) {
 				// An error can be ignored here: if the keys are needed, the connection reports that they are missing.
-				_ = m.follow.UseKeysOf("", cluster.InstalledSettings)
+				_ = m.follow.LoadCredentialsFromConfig("", cluster.InstalledSettings)
 			}
 			return console.Failed(m.run(ctx, args[0], m.followed(given, exportCommand(c.Flags(), given.Servers))))
 		},

@@ -22,7 +22,7 @@ func (e *slowServerError) Error() string {
 }
 
 // RetryTimeout tells package room how long the next attempt may take.
-func (e *slowServerError) RetryTimeout() time.Duration { return e.delays.SessionTimeout() }
+func (e *slowServerError) RetryTimeout() time.Duration { return e.delays.SafeSessionTimeout() }
 
 // findSlowServer returns the first server that reports injected delays, or nil.
 func findSlowServer(ctx context.Context, c *cluster.Cluster) *slowServerError {

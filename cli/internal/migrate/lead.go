@@ -56,7 +56,7 @@ server. This command prints the lines that each zoo.cfg needs until then.`,
 			}
 			follow.Cluster, follow.Encrypted = from, env.Cluster.Encrypted()
 			if zooCfg != "" {
-				if err := follow.UseKeysOf(zooCfg, ""); err != nil {
+				if err := follow.LoadCredentialsFromConfig(zooCfg, ""); err != nil {
 					return console.Failed(err)
 				}
 			}
@@ -165,7 +165,7 @@ func lead(ctx context.Context, env *cluster.Environment, interrupt func(), follo
 		return nil, err
 	}
 	follow.Errors, follow.Lasting = env.Stderr, true
-	copied, err := follow.Replicate(ctx, data)
+	copied, err := follow.StartReplica(ctx, data)
 	if err != nil {
 		_ = os.RemoveAll(data)
 		return nil, err

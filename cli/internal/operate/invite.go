@@ -44,7 +44,7 @@ super user.`,
 			if err != nil {
 				return err
 			}
-			token, err := server.Invite(cmd.Context(), c, valid)
+			token, err := server.CreateJoinToken(cmd.Context(), c, valid)
 			if errors.Is(err, client.ErrNoAuth) {
 				err = remote.NotOperator(err)
 			}

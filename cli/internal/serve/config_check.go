@@ -80,7 +80,7 @@ its session, 2 if not.`,
 				if askErr != nil {
 					return console.Exit(console.StatusFailed, askErr)
 				}
-				found.Warnings = append(found.Warnings, server.PreviewChange(found.Table, self)...)
+				found.Warnings = append(found.Warnings, server.PreviewMembershipChange(found.Table, self)...)
 			}
 			if output != console.Text {
 				return printChecked(env, output, found, err)

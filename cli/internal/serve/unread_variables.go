@@ -15,7 +15,7 @@ import (
 // Kubernetes sets for a Service, such as ZABKEEPER_ADMIN_PORT. It shows no value.
 func warnOfUnreadVariables(warnings io.Writer, flags *pflag.FlagSet) {
 	flags.VisitAll(func(f *pflag.Flag) {
-		name, value := server.UnreadVariable(f.Name)
+		name, value := server.IgnoredEnvVarForFlag(f.Name)
 		if value == "" || f.Name == "help" || isPassedOn(value, f) {
 			return
 		}

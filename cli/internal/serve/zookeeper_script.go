@@ -56,13 +56,13 @@ func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environme
 			return runContainer(c, command, env)
 		}
 	}
-	script, err := launch.Prepare(ctx, command, dir, cluster.Address(args[min(1, len(args)):]), env.Stderr)
+	script, err := launch.NewScript(ctx, command, dir, cluster.Address(args[min(1, len(args)):]), env.Stderr)
 	if err != nil {
 		return exitFor(err)
 	}
 	switch command {
 	case "start-foreground":
-		if err := script.CheckDataExists(); err != nil {
+		if err := script.CheckAutoCreateAllowed(); err != nil {
 			return exitFor(err)
 		}
 		return serve(ctx, script.Flags(), script.Origin(), env)

@@ -26,7 +26,7 @@ type client struct {
 func (c *client) Step() worker.Next {
 	next := c.conn.Step()
 	if next.State == worker.Input {
-		n := copy(c.conn.Buffer(), c.unread)
+		n := copy(c.conn.ReceiveBuffer(), c.unread)
 		c.unread = c.unread[n:]
 		c.conn.Received(n, nil)
 		if n > 0 {
@@ -59,7 +59,7 @@ func (c *client) Forward([]byte, []string) {}
 func (c *client) StopForwarding()          {}
 
 // sendRequests passes requests to the server, whose event loop then steps if it was woken. The log writers do not run until
-// awaitReplies is called.
+// runUntilAllAnswered is called.
 func (c *client) sendRequests(requests []byte, count int) {
 	c.unread = requests
 	c.waiting += count
@@ -70,9 +70,9 @@ func (c *client) sendRequests(requests []byte, count int) {
 	}
 }
 
-// awaitReplies runs the cluster until all clients have their replies. Each pass advances the virtual clock by the given
+// runUntilAllAnswered runs the cluster until all clients have their replies. Each pass advances the virtual clock by the given
 // duration.
-func awaitReplies(all []*client, took time.Duration) {
+func runUntilAllAnswered(all []*client, took time.Duration) {
 	for range 10_000 {
 		runUntilIdle()
 		now += took

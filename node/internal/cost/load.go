@@ -41,7 +41,7 @@ func (l *load) prepare() {
 	for i := range l.connections {
 		l.clients = append(l.clients, connect(servers[i%len(servers)]))
 	}
-	awaitReplies(l.clients, time.Millisecond)
+	runUntilAllAnswered(l.clients, time.Millisecond)
 
 	var creates []byte
 	for _, parent := range l.parents() {
@@ -51,20 +51,20 @@ func (l *load) prepare() {
 		creates = appendRequest(creates, wire.OpCreate, l.path(n), 0)
 	}
 	l.clients[0].sendRequests(creates, znodes+len(l.parents()))
-	awaitReplies(l.clients, time.Millisecond)
+	runUntilAllAnswered(l.clients, time.Millisecond)
 
 	random := rand.New(rand.NewPCG(2, 2))
 	l.batches = make([][]byte, variants*l.connections)
 	for i := range l.batches {
 		for range l.inFlight {
-			l.batches[i] = l.appendRandom(l.batches[i], i%l.connections, random)
+			l.batches[i] = l.appendRandomRequest(l.batches[i], i%l.connections, random)
 		}
 	}
 }
 
-// appendRandom appends a request of a client. The load "mix" has 40 % plain reads, 40 % reads with a watch, and 20 %
+// appendRandomRequest appends a request of a client. The load "mix" has 40 % plain reads, 40 % reads with a watch, and 20 %
 // writes. The load "list" lists children as often as it writes, like threads that share a session to take locks.
-func (l *load) appendRandom(dst []byte, client int, random *rand.Rand) []byte {
+func (l *load) appendRandomRequest(dst []byte, client int, random *rand.Rand) []byte {
 	const watch = 1
 	path := l.path(random.IntN(znodes))
 	dice := random.IntN(10)
@@ -87,7 +87,7 @@ func (l *load) run(rounds int) {
 		for i, c := range l.clients {
 			c.sendRequests(l.batches[n%variants*l.connections+i], l.inFlight)
 		}
-		awaitReplies(l.clients, time.Duration(l.connections*l.inFlight)*10*time.Microsecond)
+		runUntilAllAnswered(l.clients, time.Duration(l.connections*l.inFlight)*10*time.Microsecond)
 	}
 }
 

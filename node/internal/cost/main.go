@@ -36,7 +36,7 @@ func main() {
 	must(err)
 
 	for id := zxid.ServerID(1); id <= 3; id++ {
-		servers = append(servers, start(id))
+		servers = append(servers, startServer(id))
 	}
 	for ; now < 2*time.Second; now += 5 * time.Millisecond {
 		runUntilIdle()

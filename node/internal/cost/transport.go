@@ -29,27 +29,27 @@ func (s *server) hello() peer.Hello {
 	}
 }
 
-func (s *server) greet(h peer.Hello) {
+func (s *server) receiveHello(h peer.Hello) {
 	_, err := s.engine.CheckHello(&h)
 	must(err)
 	s.engine.OnPeerHello(h)
 }
 
-// connectTo exchanges the hellos of a new connection.
-func (s *server) connectTo(to *server, follows bool) {
+// exchangeHellos exchanges the hellos of a new connection.
+func (s *server) exchangeHellos(to *server, follows bool) {
 	call, answer := s.hello(), to.hello()
 	call.Follows, answer.Dialled = follows, true
 	if !follows {
 		answer.ElectionAddress = serverLine(to.id).ElectionAddress()
 	}
-	to.greet(call)
-	s.greet(answer)
+	to.receiveHello(call)
+	s.receiveHello(answer)
 }
 
 func (s *server) SendElection(to zxid.ServerID, sent *election.Message) {
 	if !s.greeted[to] {
 		s.greeted[to] = true
-		s.connectTo(servers[to-1], false)
+		s.exchangeHellos(servers[to-1], false)
 	}
 	m := *sent
 	calls.frames++
@@ -60,7 +60,7 @@ var lastLink zab.LinkID
 
 func (s *server) Dial(id zxid.ServerID) {
 	to := servers[id-1]
-	s.connectTo(to, true)
+	s.exchangeHellos(to, true)
 	lastLink++
 	s.links[lastLink], to.links[lastLink] = to, s
 	s.engine.LinkUp(lastLink, id, to.incarnation())

@@ -54,9 +54,9 @@ func (n *Namespaces) IsFull() bool {
 	return len(n.list) >= namespacesMax
 }
 
-// update calls the function with the namespace of this name. It does nothing if the namespace is new, and either its
+// updateOrAdd calls the function with the namespace of this name. It does nothing if the namespace is new, and either its
 // name is invalid or there are too many.
-func (n *Namespaces) update(name string, do func(*Namespace)) {
+func (n *Namespaces) updateOrAdd(name string, do func(*Namespace)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	namespace := n.list[name]
@@ -79,7 +79,7 @@ func (n *Namespaces) update(name string, do func(*Namespace)) {
 
 // CountQuotaExceeded counts a write that a quota has refused.
 func CountQuotaExceeded(n *Namespaces, path []byte) {
-	n.update(string(namespaceOf(path)), func(namespace *Namespace) { namespace.QuotaExceeded++ })
+	n.updateOrAdd(string(namespaceOf(path)), func(namespace *Namespace) { namespace.QuotaExceeded++ })
 }
 
 // namespaceOf returns the first component of a path, or nil if that component is too long.
@@ -137,7 +137,7 @@ func (t *NamespaceTally) containsPath(path []byte) bool {
 // Flush passes the sum to the Namespaces.
 func (t *NamespaceTally) Flush() {
 	if t.sum.Count > 0 {
-		t.namespaces.update(t.name, func(n *Namespace) { t.selectSum(n).Merge(t.sum) })
+		t.namespaces.updateOrAdd(t.name, func(n *Namespace) { t.selectSum(n).Merge(t.sum) })
 		t.sum = latency.NumberSum{}
 	}
 }

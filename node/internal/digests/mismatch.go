@@ -19,24 +19,24 @@ type Mismatch struct {
 	Suspects []zxid.ServerID
 }
 
-// Same reports whether another round has found the same suspects and the same majority. The argument may be nil.
-func (m *Mismatch) Same(other *Mismatch) bool {
+// HasSameServers reports whether another round has found the same suspects and the same majority. The argument may be nil.
+func (m *Mismatch) HasSameServers(other *Mismatch) bool {
 	return other != nil && slices.Equal(m.Suspects, other.Suspects) && slices.Equal(m.Majority, other.Majority)
 }
 
 // String returns the evidence, for operators.
 func (m *Mismatch) String() string {
 	if len(m.Majority) == 0 {
-		return fmt.Sprintf("the trees of %s are not all equal at %s, and none has a majority; keep the data of all", list(m.Suspects), m.At)
+		return fmt.Sprintf("the trees of %s are not all equal at %s, and none has a majority; keep the data of all", formatServerList(m.Suspects), m.At)
 	}
 	verb := "differs"
 	if len(m.Suspects) > 1 {
 		verb = "differ"
 	}
-	return fmt.Sprintf("%s %s from the majority (%s) in the digest of the tree at %s", list(m.Suspects), verb, list(m.Majority), m.At)
+	return fmt.Sprintf("%s %s from the majority (%s) in the digest of the tree at %s", formatServerList(m.Suspects), verb, formatServerList(m.Majority), m.At)
 }
 
-func list(servers []zxid.ServerID) string {
+func formatServerList(servers []zxid.ServerID) string {
 	var numbers []string
 	for _, id := range servers {
 		numbers = append(numbers, fmt.Sprint(id))

@@ -53,20 +53,20 @@ func (g *Gauge) AuditLogMustDropEntries(a AuditFile, treeBytes int64) bool {
 	return g.sharesDiskWithData(a) && a.Bytes > available && left < f.estimateSnapshotBytes(treeBytes)+2*f.segmentBytes
 }
 
-// AuditIsLarge reports whether operators should rotate the audit log. That is so before AuditLogMustDropEntries returns true.
-func (g *Gauge) AuditIsLarge(a AuditFile) bool {
+// AuditLogNeedsRotation reports whether operators should rotate the audit log. That is so before AuditLogMustDropEntries returns true.
+func (g *Gauge) AuditLogNeedsRotation(a AuditFile) bool {
 	return g.sharesDiskWithData(a) && a.Bytes > g.availableOnAuditDisk(a)/2
 }
 
-// RequestPurgeForAuditLog asks for the removal of outdated files if the audit log could soon run out of space. The margin covers
+// UpdateAuditPurgeRequest asks for the removal of outdated files if the audit log could soon run out of space. The margin covers
 // the entries that arrive during a removal.
-func (g *Gauge) RequestPurgeForAuditLog(a AuditFile) {
+func (g *Gauge) UpdateAuditPurgeRequest(a AuditFile) {
 	margin := max(4*auditStepBytes, g.current.Load().segmentBytes/4)
 	reusable, _ := g.purgeableOnAuditDisk(a)
 	g.auditNeedsSpace.Store(g.sharesDiskWithData(a) && a.Disk.Free < margin && reusable > 0)
 }
 
-// TakePurgeRequest reports whether RequestPurgeForAuditLog has asked for a removal since the last call.
+// TakePurgeRequest reports whether UpdateAuditPurgeRequest has asked for a removal since the last call.
 func (g *Gauge) TakePurgeRequest() bool { return g.auditNeedsSpace.Swap(false) }
 
 // AuditStatus is what monitoring says about the audit log. It is zero if there is none.

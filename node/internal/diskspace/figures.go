@@ -43,9 +43,9 @@ func (f *diskSizes) treeBytesMax() int64 {
 	return max(1, f.snapshotBytesMax()+max(0, f.savedTree-f.savedFile))
 }
 
-// compressionIsUnknown reports whether a tree nears its limit with much data that no snapshot has had yet. A snapshot then
+// snapshotMayRaiseLimit reports whether a tree nears its limit with much data that no snapshot has had yet. A snapshot then
 // raises the limit by what it saves, before growth is refused.
-func (f *diskSizes) compressionIsUnknown(treeBytes int64) bool {
+func (f *diskSizes) snapshotMayRaiseLimit(treeBytes int64) bool {
 	if f.usable == 0 {
 		return false
 	}

@@ -132,8 +132,9 @@ func (g *Gauge) NoteSnapshot(fileBytes, treeBytes int64) {
 // TreeCapacityBytes returns the size of the largest tree that this server's disk can carry; 0 if that is unknown.
 func (g *Gauge) TreeCapacityBytes() int64 { return g.current.Load().treeBytesMax() }
 
-// TreeBytesMax returns this server's part in the cluster's limit. It is like TreeCapacityBytes, but 0 if the server sets no limit.
-func (g *Gauge) TreeBytesMax() int64 {
+// EnforcedTreeLimitBytes returns this server's part in the cluster's limit. It is like TreeCapacityBytes, but 0 if the server sets
+// no limit.
+func (g *Gauge) EnforcedTreeLimitBytes() int64 {
 	if !g.ProtectionEnabled() {
 		return 0
 	}
@@ -146,7 +147,7 @@ func (g *Gauge) SnapshotDue(logBytes, treeBytes int64) bool {
 	if g.opt.Unlimited {
 		return f.logNeedsSnapshotIfAllKept(logBytes, treeBytes)
 	}
-	return f.logNeedsSnapshot(logBytes, treeBytes) || f.compressionIsUnknown(treeBytes)
+	return f.logNeedsSnapshot(logBytes, treeBytes) || f.snapshotMayRaiseLimit(treeBytes)
 }
 
 // IsSnapshotWorthFreeingLog reports whether a server whose disk is full should write a snapshot in order to remove this much log.

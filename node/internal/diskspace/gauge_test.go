@@ -39,7 +39,7 @@ func TestTheLimitFollowsFromTheUsableSpace(t *testing.T) {
 		"an outlier":             {[]Reading{oneDisk(1256, 0), oneDisk(1256, 0), oneDisk(10, 0)}, 400},
 		"another program's file": {[]Reading{oneDisk(1256, 0), oneDisk(1256, 0), oneDisk(100, 0), oneDisk(100, 0)}, 25},
 	} {
-		require.Equal(t, c.wantMiB*mib, measured(Options{}, c.readings...).TreeBytesMax(), name)
+		require.Equal(t, c.wantMiB*mib, measured(Options{}, c.readings...).EnforcedTreeLimitBytes(), name)
 	}
 }
 
@@ -48,17 +48,17 @@ func TestAFileSystemWithoutASizeLimitsNothing(t *testing.T) {
 	space := Space{Free: reported, Size: reported, Device: 1}
 	for _, ownMiB := range []int64{0, 64, 320, 10_000} {
 		g := measured(Options{}, Reading{Snapshots: space, Log: space, LogBytes: ownMiB * mib})
-		require.Greater(t, g.TreeBytesMax(), int64(1<<40), "with %d MiB of log", ownMiB)
+		require.Greater(t, g.EnforcedTreeLimitBytes(), int64(1<<40), "with %d MiB of log", ownMiB)
 		require.False(t, g.SnapshotDue(1000*mib, 1000*mib), "with %d MiB of log", ownMiB)
 	}
 }
 
 func TestADiskWithoutAFreeByteCountsOnceItHasRefusedAWrite(t *testing.T) {
 	g := measured(Options{}, oneDisk(0, 100))
-	require.Zero(t, g.TreeBytesMax())
+	require.Zero(t, g.EnforcedTreeLimitBytes())
 	g.NoteDiskFull()
 	g.Record(oneDisk(0, 100))
-	require.EqualValues(t, 25*mib, g.TreeBytesMax())
+	require.EqualValues(t, 25*mib, g.EnforcedTreeLimitBytes())
 }
 
 func TestCompressionRaisesTheLimitBeforeItIsReached(t *testing.T) {
@@ -67,7 +67,7 @@ func TestCompressionRaisesTheLimitBeforeItIsReached(t *testing.T) {
 	require.True(t, g.SnapshotDue(0, 310*mib))
 	g.NoteSnapshot(10*mib, 310*mib)
 	require.False(t, g.SnapshotDue(0, 310*mib))
-	require.EqualValues(t, 700*mib, g.TreeBytesMax())
+	require.EqualValues(t, 700*mib, g.EnforcedTreeLimitBytes())
 }
 
 func TestASnapshotIsDueBeforeTheLogFillsItsDisk(t *testing.T) {
@@ -93,7 +93,7 @@ func TestASnapshotIsDueBeforeTheLogFillsItsDisk(t *testing.T) {
 func TestAChosenLimitLeavesOnlyTheWarning(t *testing.T) {
 	g := measured(Options{Unlimited: true}, oneDisk(1256, 0))
 	require.False(t, g.ProtectionEnabled())
-	require.Zero(t, g.TreeBytesMax())
+	require.Zero(t, g.EnforcedTreeLimitBytes())
 	require.Zero(t, g.SnapshotPreallocationBytes(400*mib))
 	require.False(t, g.SnapshotDue(800*mib, 400*mib), "an early snapshot would fill the disk sooner")
 	require.EqualValues(t, 400*mib, g.TreeCapacityBytes())
@@ -120,7 +120,7 @@ func TestTheAuditLogYieldsOnlyIfItFillsTheDataDisk(t *testing.T) {
 		"a disk that gives no number":        {5000, 0, 1, false, false},
 	} {
 		file := AuditFile{Bytes: c.fileMiB * mib, Disk: Space{Free: c.freeMiB * mib, Size: 100 << 30, Device: c.device}}
-		require.Equal(t, c.warns, g.AuditIsLarge(file), name)
+		require.Equal(t, c.warns, g.AuditLogNeedsRotation(file), name)
 		require.Equal(t, c.yields, g.AuditLogMustDropEntries(file, 10*mib), name)
 	}
 }
@@ -131,13 +131,13 @@ func TestOutdatedFilesGoBeforeAuditEntries(t *testing.T) {
 	file := AuditFile{Bytes: 60 * mib, Disk: reading.Snapshots}
 	g := measured(Options{}, reading)
 	require.False(t, g.AuditLogMustDropEntries(file, 2*mib))
-	require.False(t, g.AuditIsLarge(file))
-	g.RequestPurgeForAuditLog(file)
+	require.False(t, g.AuditLogNeedsRotation(file))
+	g.UpdateAuditPurgeRequest(file)
 	require.True(t, g.TakePurgeRequest())
 	require.False(t, g.TakePurgeRequest())
 
 	file.Disk.Free = 100 * mib
-	g.RequestPurgeForAuditLog(file)
+	g.UpdateAuditPurgeRequest(file)
 	require.False(t, g.TakePurgeRequest(), "the kept files stay while the audit log has space")
 
 	file.Disk.Free = 10 * mib
@@ -147,10 +147,10 @@ func TestOutdatedFilesGoBeforeAuditEntries(t *testing.T) {
 
 func TestTheLowerLimitExplainsARefusal(t *testing.T) {
 	var l TreeLimit
-	require.False(t, l.IsCauseOfRefusal(100, 100))
+	require.False(t, l.IsLikelyCauseOfRefusal(100, 100))
 	l.Set(100)
-	require.True(t, l.IsCauseOfRefusal(99, 200))
-	require.True(t, l.IsCauseOfRefusal(99, 0))
-	require.False(t, l.IsCauseOfRefusal(80, 80))
-	require.False(t, l.IsCauseOfRefusal(20, 200), "the leader must have less memory than this server")
+	require.True(t, l.IsLikelyCauseOfRefusal(99, 200))
+	require.True(t, l.IsLikelyCauseOfRefusal(99, 0))
+	require.False(t, l.IsLikelyCauseOfRefusal(80, 80))
+	require.False(t, l.IsLikelyCauseOfRefusal(20, 200), "the leader must have less memory than this server")
 }

@@ -21,10 +21,10 @@ func (l *TreeLimit) IsFilledByOthers() bool { return l.filledByOthers.Load() }
 // Bytes returns the limit; 0 for none.
 func (l *TreeLimit) Bytes() int64 { return l.bytes.Load() }
 
-// IsCauseOfRefusal reports whether the leader has refused growth because of the disks, and not because of its memory. The refusal
+// IsLikelyCauseOfRefusal reports whether the leader has refused growth because of the disks, and not because of its memory. The refusal
 // itself does not say, because older servers know only one reason. The last argument is this server's limit for the memory
 // of the tree; 0 for none.
-func (l *TreeLimit) IsCauseOfRefusal(treeBytes, memoryLimit int64) bool {
+func (l *TreeLimit) IsLikelyCauseOfRefusal(treeBytes, memoryLimit int64) bool {
 	limit := l.Bytes()
 	return limit > 0 && (memoryLimit == 0 || limit < memoryLimit) && treeBytes >= limit/2
 }

@@ -21,7 +21,7 @@ func TestWhichRefusalsTheLimitExplains(t *testing.T) {
 	} {
 		var l TreeLimit
 		l.Set(test.disks)
-		require.Equal(t, test.want, l.IsCauseOfRefusal(test.tree, test.memory), "%+v", test)
+		require.Equal(t, test.want, l.IsLikelyCauseOfRefusal(test.tree, test.memory), "%+v", test)
 	}
 }
 

@@ -54,8 +54,8 @@ func (s *State) Resume() { s.Pause(None) }
 // PauseReason returns the reason of the present pause, or None.
 func (s *State) PauseReason() Reason { return s.pause }
 
-// ShouldWake notes an event, and reports whether the caller must wake the connection. That is true at most once in each pause.
-func (s *State) ShouldWake(e Event) bool {
+// ClaimWakeup notes an event, and reports whether the caller must wake the connection. That is true at most once in each pause.
+func (s *State) ClaimWakeup(e Event) bool {
 	if s.pause == None || s.woken || e&(rules[s.pause].EndsAt|Closed) == 0 {
 		return false
 	}
@@ -142,8 +142,8 @@ func (s *State) SlowReaderDeadline() int64 { return s.readerUntil }
 // MustOnlyEnqueue reports whether requests may be neither answered nor submitted until all replies are sent.
 func (s *State) MustOnlyEnqueue() bool { return s.reader == stalled }
 
-// NoteSent notes that all replies are sent. The argument says whether there are unanswered requests.
-func (s *State) NoteSent(queued bool) {
+// NoteOutputDrained notes that all replies are sent. The argument says whether there are unanswered requests.
+func (s *State) NoteOutputDrained(queued bool) {
 	if s.reader == stalled && queued {
 		s.deferred = true
 	}

@@ -14,14 +14,14 @@ func TestOnlyItsEventsEndAPause(t *testing.T) {
 			var s State
 			s.Pause(reason)
 			want := event == Closed || rule.EndsAt&event != 0
-			if s.ShouldWake(event) != want || want && s.ShouldWake(event) {
+			if s.ClaimWakeup(event) != want || want && s.ClaimWakeup(event) {
 				t.Errorf("%s: event %d must wake the connection once: %t", reason, event, want)
 			}
 			if s.CountsAsAlive(false, false) != rule.Alive {
 				t.Errorf("%s: until its next step, the client must count as alive: %t", reason, rule.Alive)
 			}
 			s.Resume()
-			if s.CountsAsAlive(false, false) || s.ShouldWake(event) {
+			if s.CountsAsAlive(false, false) || s.ClaimWakeup(event) {
 				t.Errorf("%s: the pause lasts beyond the next step", reason)
 			}
 		}
@@ -51,7 +51,7 @@ func TestReaderThatFallsBehind(t *testing.T) {
 	if !s.MustOnlyEnqueue() || !s.CountsAsAlive(false, false) || s.CountsAsAlive(true, false) {
 		t.Error("a stalled reader's requests must be queued, and keep its session alive until the connection closes")
 	}
-	s.NoteSent(true)
+	s.NoteOutputDrained(true)
 	if s.MustOnlyEnqueue() || !s.Deferred() {
 		t.Error("its requests must be answered once it has read the output")
 	}

@@ -24,8 +24,8 @@ func (l *Sum) Add(d time.Duration) {
 	l.Total += d
 }
 
-// Mean returns the average in milliseconds.
-func (l *Sum) Mean() float64 {
+// MeanMillis returns the average in milliseconds.
+func (l *Sum) MeanMillis() float64 {
 	if l.Count == 0 {
 		return 0
 	}
@@ -49,8 +49,8 @@ func (l *Sum) Merge(o Sum) {
 // one reaches twice as far, and the last one has no limit.
 const Buckets = 20
 
-// Bound returns the upper bound of a bucket other than the last.
-func Bound(bucket int) time.Duration { return 64 * time.Microsecond << bucket }
+// BucketUpperBound returns the upper bound of a bucket other than the last.
+func BucketUpperBound(bucket int) time.Duration { return 64 * time.Microsecond << bucket }
 
 // Histogram is a Sum that also counts the durations in buckets; the zero value is empty.
 type Histogram struct {
@@ -61,7 +61,7 @@ type Histogram struct {
 // Add counts one duration.
 func (h *Histogram) Add(d time.Duration) {
 	h.Sum.Add(d)
-	h.Counts[min(bits.Len64(uint64(max(d-1, 0)/Bound(0))), Buckets-1)]++
+	h.Counts[min(bits.Len64(uint64(max(d-1, 0)/BucketUpperBound(0))), Buckets-1)]++
 }
 
 // Quantile estimates the duration that the given fraction of all durations, from 0 to 1, does not exceed. It returns 0 if
@@ -75,7 +75,7 @@ func (h *Histogram) Quantile(fraction float64) time.Duration {
 	for i, n := range h.Counts {
 		upper := h.Max
 		if i < Buckets-1 {
-			upper = min(upper, Bound(i))
+			upper = min(upper, BucketUpperBound(i))
 		}
 		if n > 0 && rank <= float64(n) {
 			lower = max(lower, h.Min)
@@ -100,15 +100,15 @@ func (m *Meter) Observe(d time.Duration) {
 	m.mu.Unlock()
 }
 
-// Merge adds durations of which only the sum is known, so the buckets do not change.
-func (m *Meter) Merge(o Sum) {
+// MergeSumOnly adds durations of which only the sum is known, so the buckets do not change.
+func (m *Meter) MergeSumOnly(o Sum) {
 	m.mu.Lock()
 	m.h.Sum.Merge(o)
 	m.mu.Unlock()
 }
 
-// MergeAll adds the durations of o.
-func (m *Meter) MergeAll(o *Histogram) {
+// MergeHistogram adds the durations of o.
+func (m *Meter) MergeHistogram(o *Histogram) {
 	m.mu.Lock()
 	m.h.Sum.Merge(o.Sum)
 	for i, n := range o.Counts {

@@ -48,11 +48,11 @@ func (l *Link) FinishProbe(obstacle string) {
 // Blocked reports whether the last probe has failed.
 func (l *Link) Blocked() bool { return l.obstacle != "" }
 
-// Pending reports whether a result is still awaited: either the link is new and has none yet, or its result comes from
+// AwaitsRequestedProbe reports whether a result is still awaited: either the link is new and has none yet, or its result comes from
 // a probe that began before the last Links.RequestProbes.
-func (l *Link) Pending() bool { return l.demanded || l.answering }
+func (l *Link) AwaitsRequestedProbe() bool { return l.demanded || l.answering }
 
-func (l *Link) interval() clock.Millis {
+func (l *Link) probeInterval() clock.Millis {
 	switch {
 	case l.demanded:
 		return demandEvery
@@ -70,9 +70,9 @@ type Links struct {
 	byPair map[Pair]*Link
 }
 
-// Update sets the time, and the pairs that matter now. It forgets other pairs and earlier epochs, along with their
+// SetTrackedPairs sets the time, and the pairs that matter now. It forgets other pairs and earlier epochs, along with their
 // running probes, so that a server is not blamed for having been down.
-func (s *Links) Update(now clock.Millis, epoch zxid.Epoch, pairs []Pair) {
+func (s *Links) SetTrackedPairs(now clock.Millis, epoch zxid.Epoch, pairs []Pair) {
 	old := *s
 	*s = Links{now: now, epoch: epoch, byPair: map[Pair]*Link{}}
 	for _, pair := range pairs {
@@ -85,7 +85,7 @@ func (s *Links) Update(now clock.Millis, epoch zxid.Epoch, pairs []Pair) {
 	}
 }
 
-// Of returns a link, or nil if the last Update did not have it.
+// Of returns a link, or nil if the last SetTrackedPairs did not have it.
 func (s *Links) Of(follower, candidate zxid.ServerID) *Link {
 	return s.byPair[Pair{follower, candidate}]
 }
@@ -100,7 +100,7 @@ func (s *Links) RequestProbes() {
 // BeginDueProbes returns the links that are due for a probe. The caller must probe each one, and then call its FinishProbe.
 func (s *Links) BeginDueProbes() (due []*Link) {
 	for _, l := range s.all {
-		if l.running || s.now-l.began < l.interval() {
+		if l.running || s.now-l.began < l.probeInterval() {
 			continue
 		}
 		l.began = s.now

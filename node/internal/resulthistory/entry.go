@@ -73,8 +73,8 @@ func (h *History) addEntry(s *session, z zxid.Zxid, txn *tree.Transaction, res *
 	h.next += len(entry)
 }
 
-// read decodes an entry that is still in the ring.
-func (h *History) read(l link) (r Receipt, previous link) {
+// decodeEntry decodes an entry that is still in the ring.
+func (h *History) decodeEntry(l link) (r Receipt, previous link) {
 	head := h.ring[l.at%int64(len(h.ring)):]
 	requestAt := headBytes + int(order.Uint16(head[atWriterBytes:]))
 	replyAt := requestAt + int(head[atRequestBytes])

@@ -23,7 +23,7 @@ type Receipt struct {
 
 // EncodeIfAuthorized returns the frames of the receipts, but only if the client has every identity that their writers had. Knowing
 // the session's password is not enough, because the ACLs and access rules allowed only those identities to see the
-// results. There is one exception: the client need not have a writer's IP address if hasRightsOf returns true for that
+// results. There is one exception: the client need not have a writer's IP address if hasIPRightsOf returns true for that
 // address.
 func EncodeIfAuthorized(receipts []Receipt, client tree.Identities, hasRightsOf func(netip.Addr) bool) (frames [][]byte, allowed bool) {
 	has := map[tree.Identity]bool{}
@@ -78,9 +78,9 @@ func opCodesByTransactionType(requests ...wire.OpCode) (table [256]wire.OpCode) 
 	return table
 }
 
-// dependsOnClient reports whether the reply to a failed write depends on the client's library (see package dialect), so
+// errorReplyDependsOnClient reports whether the reply to a failed write depends on the client's library (see package dialect), so
 // that only the client's own server can compute it.
-func dependsOnClient(txn *tree.Transaction, res *tree.Result) bool {
+func errorReplyDependsOnClient(txn *tree.Transaction, res *tree.Result) bool {
 	if txn.Op == tree.OpMulti && res.Err != wire.OK {
 		return true
 	}

@@ -78,9 +78,9 @@ func New(bytes int64, floor zxid.Zxid) *History {
 	}
 }
 
-// StoreRequestCopies makes the history store copies of short requests instead of their fingerprints. Copying is far cheaper
+// EnableRequestCopies makes the history store copies of short requests instead of their fingerprints. Copying is far cheaper
 // than hashing, but only about half as many results fit.
-func (h *History) StoreRequestCopies() {
+func (h *History) EnableRequestCopies() {
 	if h != nil {
 		h.requestBytesMax = requestBytesMax
 	}
@@ -113,27 +113,27 @@ func (h *History) Add(z zxid.Zxid, txn *tree.Transaction, res *tree.Result) {
 		h.latestID = 0
 	case txn.Op == tree.OpCreateSession, txn.Op == tree.OpAttachSession:
 		if !res.Failed() {
-			s := h.session(res.Session.ID)
+			s := h.findOrAddSession(res.Session.ID)
 			s.attachedBefore = s.attached
 			s.attached = z
 		}
 	case txn.Session == 0, txn.Settings&tree.SettingLocalSession != 0:
 	case res.Err == wire.ErrSessionMoved, res.Err == wire.ErrSessionExpired: // it came from a connection that no longer has the session
-	case writes[txn.Op] == 0, res.Failed() && dependsOnClient(txn, res):
-		h.session(txn.Session).lastWrite = link{zxid: z, at: notKept}
+	case writes[txn.Op] == 0, res.Failed() && errorReplyDependsOnClient(txn, res):
+		h.findOrAddSession(txn.Session).lastWrite = link{zxid: z, at: notKept}
 	default:
-		h.addEntry(h.session(txn.Session), z, txn, res)
+		h.addEntry(h.findOrAddSession(txn.Session), z, txn, res)
 	}
 }
 
-func (h *History) session(id uint64) *session {
+func (h *History) findOrAddSession(id uint64) *session {
 	if id != h.latestID {
-		h.selectSession(id)
+		h.cacheSession(id)
 	}
 	return h.latest
 }
 
-func (h *History) selectSession(id uint64) {
+func (h *History) cacheSession(id uint64) {
 	h.latestID = id
 	h.latest = h.sessions[id]
 	if h.latest == nil {
@@ -167,7 +167,7 @@ func (h *History) ResultsAfter(id uint64, z zxid.Zxid) (receipts []Receipt, comp
 			return nil, false
 		}
 		var r Receipt
-		r, next = h.read(next)
+		r, next = h.decodeEntry(next)
 		receipts = append(receipts, r)
 		bytes += headBytes + len(r.reply)
 	}

@@ -38,7 +38,7 @@ func createdPaths(t *testing.T, receipts []Receipt) (paths []string) {
 
 func TestReceiptsAreAllOrNothingWhileTheRingWraps(t *testing.T) {
 	h := New(1000, floor)
-	h.StoreRequestCopies()
+	h.EnableRequestCopies()
 	var own []string
 	for z := zxid.Zxid(floor + 1); z < 200; z++ {
 		path := "/" + strings.Repeat("x", int(z%37))
@@ -114,7 +114,7 @@ func TestNoHistoryHasNoReceipts(t *testing.T) {
 
 func TestShortAndLongRequestsHaveTheirFingerprints(t *testing.T) {
 	h := New(10_000, floor)
-	h.StoreRequestCopies()
+	h.EnableRequestCopies()
 	paths := []string{strings.Repeat("x", requestBytesMax), strings.Repeat("x", requestBytesMax+1)}
 	noteCreate(h, 11, 1, paths[0])
 	noteCreate(h, 12, 1, paths[1])
@@ -135,7 +135,7 @@ func TestCapacityIsThatOfTheManual(t *testing.T) {
 	require.True(t, holds(New(8<<20, floor), 70_000))
 	require.False(t, holds(New(8<<20, floor), 90_000))
 	copying := New(8<<20, floor)
-	copying.StoreRequestCopies()
+	copying.EnableRequestCopies()
 	require.True(t, holds(copying, 35_000))
 }
 

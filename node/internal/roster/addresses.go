@@ -142,10 +142,10 @@ func (a *addresses) votingIncarnation() zab.Incarnation {
 	return zab.Incarnation{}
 }
 
-// preferredIncarnation returns the data directory that wins if several use a member's number; zero if that is unknown.
+// rightfulIncarnation returns the data directory that wins if several use a member's number; zero if that is unknown.
 // For a voter, the configuration names it. The configuration is not updated when an observer gets a new data directory,
 // so for an observer it is the one that answers at its address.
-func (a *addresses) preferredIncarnation() zab.Incarnation {
+func (a *addresses) rightfulIncarnation() zab.Incarnation {
 	votes := slices.ContainsFunc(a.configured, func(m row) bool { return m.Voter })
 	if votes || len(a.configured) == 0 {
 		return a.votingIncarnation()
@@ -185,10 +185,10 @@ func (a *addresses) movedHost(inc zab.Incarnation) string {
 // The reply counts even if the other server refused the connection, as a server without data does until it knows its
 // cluster.
 func (r *Roster) NoteDialAnswered(id zxid.ServerID, inc zab.Incarnation, address string) (isNew bool) {
-	return r.findOrAddUnlessFull(id).noteReply(address, inc)
+	return r.findOrAddUnlessFull(id).noteAnswerAt(address, inc)
 }
 
-func (a *addresses) noteReply(address string, inc zab.Incarnation) (isNew bool) {
+func (a *addresses) noteAnswerAt(address string, inc zab.Incarnation) (isNew bool) {
 	if address == "" || inc == (zab.Incarnation{}) {
 		return false
 	}
@@ -349,8 +349,8 @@ func (l *contactList) add(id zxid.ServerID, at addressing.PeerAddresses) {
 	}
 }
 
-// HeartbeatRecipients returns the servers that get this one's heartbeats whether or not they are members.
-func (r *Roster) HeartbeatRecipients() (ids []zxid.ServerID) {
+// ExtraHeartbeatRecipients returns the servers that get this one's heartbeats whether or not they are members.
+func (r *Roster) ExtraHeartbeatRecipients() (ids []zxid.ServerID) {
 	if r.opt.Joins {
 		// The members in this server's log may be outdated. Those in the options come from the cluster itself.
 		for _, listed := range r.opt.Contacts {

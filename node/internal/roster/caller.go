@@ -24,8 +24,8 @@ type incomingPeer struct {
 	runsAtAddress    bool
 }
 
-// identifyPeer works out where the sender of a hello is. It changes nothing.
-func (r *Roster) identifyPeer(h *Hello) *incomingPeer {
+// newIncomingPeer works out where the sender of a hello is. It changes nothing.
+func (r *Roster) newIncomingPeer(h *Hello) *incomingPeer {
 	s := r.find(h.Server)
 	c := &incomingPeer{
 		Hello:     h,
@@ -34,8 +34,8 @@ func (r *Roster) identifyPeer(h *Hello) *incomingPeer {
 		directory: s.dataDir(h.Incarnation),
 		addresses: s.addresses,
 	}
-	c.firstReply = c.addresses.noteReply(h.Address, h.Incarnation)
-	c.moved = c.hasNewDataDir() && r.hasMoved(c)
+	c.firstReply = c.addresses.noteAnswerAt(h.Address, h.Incarnation)
+	c.moved = c.hasNewDataDir() && r.isMoveConfirmedByTable(c)
 	if c.moved {
 		c.addresses.moved = c.claimed.dialable
 	}
@@ -67,10 +67,10 @@ func (s *server) isConfiguredAt(address string) bool {
 	return slices.Contains(expected, address) || address != "" && address == s.edited.dialable
 }
 
-// hasMoved reports whether the caller has a new address, and the same node table as another member. That member's table
+// isMoveConfirmedByTable reports whether the caller has a new address, and the same node table as another member. That member's table
 // then has the new address too, which vouches for it. So a server that has moved can get data while the others are
 // restarted with the new table one by one, whichever of them leads.
-func (r *Roster) hasMoved(c *incomingPeer) bool {
+func (r *Roster) isMoveConfirmedByTable(c *incomingPeer) bool {
 	if c.TableHash == 0 || c.claimed.dialable == "" || slices.Contains(c.record.expectedAddresses(), c.claimed.dialable) {
 		return false
 	}

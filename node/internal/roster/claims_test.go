@@ -15,8 +15,8 @@ func TestOnlyALoneFounderIsClaimed(t *testing.T) {
 		r := New(Options{Self: 1, Table: members})
 		cfg := &zab.Configuration{Cluster: [16]byte{7}, Members: members}
 		r.SetConfigurations(cfg, []*zab.Configuration{cfg}, noneConnected)
-		r.NoteCommitted(at)
-		return r.CheckMemberOfOtherCluster(&h)
+		r.SetCommittedConfigZxid(at)
+		return r.CheckClaimedByOtherCluster(&h)
 	}
 	founding, other := zxid.New(1, 0), [16]byte{8}
 	call := Hello{Server: 2, Cluster: other}

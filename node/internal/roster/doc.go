@@ -11,7 +11,7 @@
 //   - CheckHello decides about a hello. It may admit the server as a guest, which is a server that is connected without
 //     being a member, such as a new server or a backup.
 //   - SetConfigurations reports the configurations in force, which say who is a member.
-//   - ForgetDisconnected forgets the servers that have left. It calls RevokePass, the only method that removes a record.
+//   - ForgetDisconnected forgets the servers that have left. It calls ForgetDepartedServer, the only method that removes a record.
 //
 // Contract. The package is pure: it reads no clock, takes no lock and writes no log. A Roster is not safe for concurrent
 // use. A View never changes, so any goroutine may read it. The number of records and the size of each are limited,

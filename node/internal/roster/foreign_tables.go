@@ -47,10 +47,10 @@ func (r *Roster) listsAnotherMember(h *Hello) bool {
 	return false
 }
 
-// NoteRefusedRun notes which run has answered at a member's address, although the dial ended in a refusal.
+// NoteRefusedDialRunID notes which run has answered at a member's address, although the dial ended in a refusal.
 // rejectUnrelatedTable then accepts that run. Without this, two members with outdated node tables would each wait for the
 // other to accept it first.
-func (r *Roster) NoteRefusedRun(id zxid.ServerID, run uint64, address string) {
+func (r *Roster) NoteRefusedDialRunID(id zxid.ServerID, run uint64, address string) {
 	if s := r.servers[id]; s != nil && s.isConfiguredAt(address) {
 		s.refusedRun = run
 	}

@@ -46,11 +46,11 @@ func TestOwnSettingsLeadToACallerWithAForeignTable(t *testing.T) {
 		"the edited file has its table": func(r *Roster, _ *Hello) { r.SetTableFileAddress(3, parsed("server.3=c3:1:2")) },
 		"the members follow its table":  func(r *Roster, h *Hello) { r.inForce[0].Table = h.TableHash },
 		"it answers at its address":     func(r *Roster, h *Hello) { greet(t, r, answerOf(h, "a2:2")) },
-		"it refuses this server there":  func(r *Roster, h *Hello) { r.NoteRefusedRun(2, h.Run, "a2:2") },
+		"it refuses this server there":  func(r *Roster, h *Hello) { r.NoteRefusedDialRunID(2, h.Run, "a2:2") },
 	} {
 		r, cfg := runningRoster()
 		call := callWithTable(cfg, foreignTable)
-		r.NoteRefusedRun(2, call.Run, "c2:2")
+		r.NoteRefusedDialRunID(2, call.Run, "c2:2")
 		_, err := r.CheckHello(call)
 		require.ErrorContains(t, err, "zabkeeper node replace", name)
 		lead(r, call)

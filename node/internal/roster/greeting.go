@@ -56,7 +56,7 @@ type Verdict struct {
 	Replace  bool // it replaces the existing connection
 	NewGuest bool // it is newly admitted as a guest: connected, but not a member
 	Moved    bool // this server should dial the address in the sender's row, even if it refuses the sender for now
-	// MayReplaceLost is set if it seems to replace a lost voter, and has another node table; see AdoptLostVoterAddress.
+	// MayReplaceLost is set if it seems to replace a lost voter, and has another node table; see AdoptTableForLostVoter.
 	MayReplaceLost bool
 	// ReachedAt is the server's host, if the server needs to learn it and this server's node table has an outdated one.
 	ReachedAt string
@@ -65,13 +65,13 @@ type Verdict struct {
 // CheckHello decides whether to accept a server. An error is the reason to refuse it. This is the only place that checks for
 // other clusters, duplicate server numbers, guests and different node tables.
 func (r *Roster) CheckHello(h *Hello) (Verdict, error) {
-	c := r.identifyPeer(h)
+	c := r.newIncomingPeer(h)
 	if err := r.checkIdentity(c); err != nil {
 		r.noteRefusal(c, err) // remember the refusal, but nothing that such a caller claims
 		return Verdict{}, err
 	}
-	verdict, pass, err := r.decide(c)
-	r.notePeerAddresses(c)
+	verdict, pass, err := r.decideAdmission(c)
+	r.recordHelloDetails(c)
 	if err != nil {
 		r.noteRefusal(c, err)
 		return verdict, err
@@ -90,18 +90,18 @@ func (r *Roster) checkIdentity(c *incomingPeer) error {
 	if c.Server == r.opt.Self {
 		return fmt.Errorf("another server was started with this server's number, %d; give each server its own", c.Server)
 	}
-	return cmp.Or(r.checkReturnConnection(c), r.checkCluster(c.Hello), r.rejectUnrelatedTable(c), r.rejectStaleDataDir(c), c.rejectDuplicateProcess())
+	return cmp.Or(r.checkMayReceiveMessages(c), r.checkCluster(c.Hello), r.rejectUnrelatedTable(c), r.rejectStaleDataDir(c), c.rejectDuplicateProcess())
 }
 
-// decide returns the verdict for a server that has passed checkIdentity. If the server is not a member, it also returns
+// decideAdmission returns the verdict for a server that has passed checkIdentity. If the server is not a member, it also returns
 // its pass as a guest. It changes nothing.
-func (r *Roster) decide(c *incomingPeer) (verdict Verdict, pass *GuestPass, err error) {
+func (r *Roster) decideAdmission(c *incomingPeer) (verdict Verdict, pass *GuestPass, err error) {
 	verdict.MayReplaceLost = r.mayReplaceLostVoter(c.Hello, &c.claimed)
 	verdict.Moved = c.moved
-	if err := r.checkAddress(c); err != nil {
+	if err := r.checkAnsweredAtAddress(c); err != nil {
 		return verdict, nil, err
 	}
-	if err := r.checkReplaced(c); err != nil {
+	if err := r.rejectReplacedVoter(c); err != nil {
 		return Verdict{}, nil, err
 	}
 	if c.Present != (zab.Incarnation{}) {
@@ -111,7 +111,7 @@ func (r *Roster) decide(c *incomingPeer) (verdict Verdict, pass *GuestPass, err 
 		}
 		verdict.Replace = true
 	}
-	if err := r.compareTables(c.Hello); err != nil {
+	if err := r.checkTableMismatch(c.Hello); err != nil {
 		return verdict, nil, err
 	}
 	if !c.record.relation.isMember() {
@@ -123,9 +123,9 @@ func (r *Roster) decide(c *incomingPeer) (verdict Verdict, pass *GuestPass, err 
 	return verdict, pass, err
 }
 
-// notePeerAddresses stores what a hello reveals about its sender's cluster, addresses and node table, even if the sender
+// recordHelloDetails stores what a hello reveals about its sender's cluster, addresses and node table, even if the sender
 // is refused for now.
-func (r *Roster) notePeerAddresses(c *incomingPeer) {
+func (r *Roster) recordHelloDetails(c *incomingPeer) {
 	if r.cluster == noCluster && !c.hasNoData() {
 		r.expectedCluster = c.Cluster
 	}
@@ -177,10 +177,10 @@ func (r *Roster) checkCluster(h *Hello) error {
 	return &UnknownClusterError{h.Server, h.Cluster}
 }
 
-// checkAddress refuses a server without data that claims a member's number, until it has answered at that member's
+// checkAnsweredAtAddress refuses a server without data that claims a member's number, until it has answered at that member's
 // address. A server with data needs no such check: it was admitted before, perhaps by a configuration that this server
 // has missed.
-func (r *Roster) checkAddress(c *incomingPeer) error {
+func (r *Roster) checkAnsweredAtAddress(c *incomingPeer) error {
 	if !c.hasNewDataDir() {
 		return c.checkHostIsKnown()
 	}
@@ -188,7 +188,7 @@ func (r *Roster) checkAddress(c *incomingPeer) error {
 	// follows, they have dialled each other, and the address can be checked.
 	bootstrapping := len(r.inForce) == 0 && !c.Follows
 	if c.hasNoData() && !bootstrapping && !c.addresses.hasAnsweredAtExpectedAddress(c.Incarnation) {
-		return c.wrongAddress()
+		return c.unverifiedAddressError()
 	}
 	// Two addresses can lead to one server, and the transport stays with the first that works. If that is not the
 	// voter's own address, refuse the connection once, so that the transport also tries the other one.
@@ -212,8 +212,8 @@ func (c *incomingPeer) checkHostIsKnown() error {
 		c.Server, edited)
 }
 
-// wrongAddress is the reason to refuse a server that has not answered where it belongs.
-func (c *incomingPeer) wrongAddress() error {
+// unverifiedAddressError is the reason to refuse a server that has not answered where it belongs.
+func (c *incomingPeer) unverifiedAddressError() error {
 	if why := c.record.problem.unknownHost; why != "" {
 		return fmt.Errorf("server %d has to wait, because its name does not resolve: %s", c.Server, why)
 	}
@@ -227,7 +227,7 @@ func (c *incomingPeer) wrongAddress() error {
 	expected := c.addresses.expectedAddresses()[0]
 	advice := fmt.Sprintf("if it belongs to another cluster, correct its node table; if server %d has moved, "+
 		"run 'zabkeeper node replace'; otherwise check that they can connect to that address", c.Server)
-	if c.mayHaveName(expected) {
+	if c.mayBeBehindStaleDNS(expected) {
 		advice = "after a restart, that is normal until cached names expire; " +
 			"if it lasts for minutes, check that this name leads to it, and that they can connect to it"
 	}
@@ -235,9 +235,9 @@ func (c *incomingPeer) wrongAddress() error {
 		"where this cluster has server %d: %s", where, c.Server, expected, c.Server, advice)
 }
 
-// mayHaveName reports whether address has a host name, and the caller claims no other address. A new Kubernetes pod
+// mayBeBehindStaleDNS reports whether address has a host name, and the caller claims no other address. A new Kubernetes pod
 // keeps its name, but DNS returns its former IP address for a while.
-func (c *incomingPeer) mayHaveName(address string) bool {
+func (c *incomingPeer) mayBeBehindStaleDNS(address string) bool {
 	_, notNumeric := netip.ParseAddrPort(address)
 	return notNumeric != nil && c.claimed.valid && (c.claimed.dialable == address || c.claimed.dialable == "")
 }
@@ -248,7 +248,7 @@ func (c *incomingPeer) mayReplaceConnection() bool {
 	if c.record.relation == Guest && present != nil && present.unproven && !c.hasNoData() {
 		return true
 	}
-	switch c.addresses.preferredIncarnation() {
+	switch c.addresses.rightfulIncarnation() {
 	case c.Incarnation:
 		return true
 	case c.Present:
@@ -257,10 +257,10 @@ func (c *incomingPeer) mayReplaceConnection() bool {
 	return c.addresses.hasAnsweredAtExpectedAddress(c.Incarnation) && !c.addresses.hasAnsweredAtExpectedAddress(c.Present)
 }
 
-// compareTables returns an error that stops this server if it cannot continue with its node table. To bootstrap a
+// checkTableMismatch returns an error that stops this server if it cannot continue with its node table. To bootstrap a
 // cluster, the servers must agree on the table. Once the cluster exists, a different table is only a request to change
 // the members, unless Options.TableDiffers returns a MisconfiguredError for it.
-func (r *Roster) compareTables(h *Hello) error {
+func (r *Roster) checkTableMismatch(h *Hello) error {
 	if !h.Dialled || r.find(h.Server).listed == nil {
 		return nil // this server stops only because of a server that it has dialed, and that is in its node table
 	}
@@ -287,7 +287,7 @@ func (r *Roster) guestPassFor(c *incomingPeer) (*GuestPass, error) {
 	if !c.claimed.valid || c.Server == 0 || c.claimed.server.Number != uint32(c.Server) {
 		return nil, fmt.Errorf("server %d is not a member; start it with --join to add it", c.Server)
 	}
-	pass := &GuestPass{At: c.claimed.server, CallsOnly: c.CallsOnly && c.isTransient()}
+	pass := &GuestPass{At: c.claimed.server, CallsOnly: c.CallsOnly && c.isCommandLineTool()}
 	listed := c.addresses.listed
 	// The guest does not know its own address, and learns it from this server.
 	if listed != nil && c.claimed.dialable == "" {
@@ -304,7 +304,7 @@ func (r *Roster) guestPassFor(c *incomingPeer) (*GuestPass, error) {
 		return nil, refusal.New(uint32(c.Server), refusal.NotInTable,
 			refusal.NotInTable.Words(uint32(c.Server))+", except for a row from before its removal; stop it, or add it with 'zabkeeper node add'")
 	case listed != nil && len(c.Proof) == 0 && !c.Removed:
-		return nil, c.wrongAddress()
+		return nil, c.unverifiedAddressError()
 	default:
 		return nil, &UninvitedError{Hello: c.Hello}
 	}
@@ -347,13 +347,13 @@ func (c *incomingPeer) hasGuestPass() bool {
 	return c.Incarnation != (zab.Incarnation{}) && c.Incarnation == c.record.pass.Incarnation
 }
 
-// MustStopForOtherCluster reports whether this server must stop, because a server of its node table that it has dialled belongs to
+// DecideYieldToOtherCluster reports whether this server must stop, because a server of its node table that it has dialled belongs to
 // another cluster. This server yields if it is the only member of its own cluster, and the other server either has a
 // lower number or shares its cluster with a third server.
 //
-// Call MustStopForOtherCluster only for a server that has just started; a server that has run for a while keeps running in any case. A
+// Call DecideYieldToOtherCluster only for a server that has just started; a server that has run for a while keeps running in any case. A
 // server that was restored from a backup never yields, because the others then belong to the old cluster.
-func (r *Roster) MustStopForOtherCluster(id zxid.ServerID, cluster [16]byte) bool {
+func (r *Roster) DecideYieldToOtherCluster(id zxid.ServerID, cluster [16]byte) bool {
 	alone := len(r.inForce) == 1 && len(r.inForce[0].Members) == 1
 	if !alone || r.inForce[0].AwaitsVoters() || r.find(id).listed == nil {
 		return false
@@ -370,11 +370,11 @@ func (r *Roster) MustStopForOtherCluster(id zxid.ServerID, cluster [16]byte) boo
 	return id < r.opt.Self
 }
 
-// CheckMemberOfOtherCluster returns the error with which this server should stop because of a hello, unless clients have written
+// CheckClaimedByOtherCluster returns the error with which this server should stop because of a hello, unless clients have written
 // to it. That is the case if a server of another cluster calls, and this server is still the only member of a cluster that it has
 // founded. Otherwise it returns nil. A restored server has founded nothing, and a command such as a backup may just have outlived
 // its cluster.
-func (r *Roster) CheckMemberOfOtherCluster(h *Hello) error {
+func (r *Roster) CheckClaimedByOtherCluster(h *Hello) error {
 	if h.Dialled || h.Server >= FirstTransientID || h.hasNoData() || r.cluster == noCluster || h.Cluster == r.cluster || len(r.inForce) != 1 {
 		return nil
 	}

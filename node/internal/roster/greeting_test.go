@@ -119,16 +119,16 @@ func TestOneOfTwoSeparateFoundersStops(t *testing.T) {
 		return r
 	}
 	one, two := lone(1), lone(2)
-	if !two.MustStopForOtherCluster(1, [16]byte{1}) {
+	if !two.DecideYieldToOtherCluster(1, [16]byte{1}) {
 		t.Error("the server with the higher number goes on")
 	}
-	if one.MustStopForOtherCluster(4, [16]byte{4}) {
+	if one.DecideYieldToOtherCluster(4, [16]byte{4}) {
 		t.Error("an outsider stops a server")
 	}
-	if one.MustStopForOtherCluster(2, [16]byte{2}) {
+	if one.DecideYieldToOtherCluster(2, [16]byte{2}) {
 		t.Error("the server with the lower number stops")
 	}
-	if !one.MustStopForOtherCluster(3, [16]byte{2}) {
+	if !one.DecideYieldToOtherCluster(3, [16]byte{2}) {
 		t.Error("a lone server goes on beside a cluster of the others")
 	}
 }
@@ -166,7 +166,7 @@ func TestGuestsAreLimited(t *testing.T) {
 	if greet(1000) == nil {
 		t.Error("a guest above the limit was accepted")
 	}
-	member.RevokePass(10)
+	member.ForgetDepartedServer(10)
 	if greet(1000) != nil {
 		t.Error("no new guest was accepted after one had left")
 	}
@@ -219,7 +219,7 @@ func TestRefusalNamesTheFailedHandshake(t *testing.T) {
 	toServer2 := Endpoint{Dialled: true, Server: 2}
 	member.NoteConnectFailure(toServer2, Failure{Text: "the certificate is for another host", Handshake: true})
 	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, At: parsed("server.2=d:1:2")}
-	if err := member.identifyPeer(empty).wrongAddress(); !strings.Contains(err.Error(), "the certificate is for another host") {
+	if err := member.newIncomingPeer(empty).unverifiedAddressError(); !strings.Contains(err.Error(), "the certificate is for another host") {
 		t.Errorf("got %v", err)
 	}
 	member.NoteConnected(toServer2)
@@ -245,7 +245,7 @@ func TestOnlyAnotherClusterStopsALoneServer(t *testing.T) {
 	} {
 		r := New(Options{Self: 3, Table: table})
 		r.SetConfigurations(test.inForce[0], test.inForce, noneConnected)
-		assert.False(t, r.MustStopForOtherCluster(test.server, test.cluster), name)
+		assert.False(t, r.DecideYieldToOtherCluster(test.server, test.cluster), name)
 	}
 }
 
@@ -297,7 +297,7 @@ func TestRefusalNamesTheUnknownHost(t *testing.T) {
 	member.NoteConnectFailure(Endpoint{Dialled: true, Server: 2}, Failure{Text: "lookup b: no such host", UnknownHost: true, Normal: 3})
 	empty := &Hello{Server: 2, Incarnation: zab.Incarnation{66}, At: parsed("server.2=b:1:2")}
 	const want = "server 2 has to wait, because its name does not resolve: lookup b: no such host"
-	if err := member.identifyPeer(empty).wrongAddress(); err.Error() != want {
+	if err := member.newIncomingPeer(empty).unverifiedAddressError(); err.Error() != want {
 		t.Errorf("got %v", err)
 	}
 }
@@ -316,7 +316,7 @@ func TestARestoredServerKeepsOutItsOldCluster(t *testing.T) {
 			assert.ErrorContains(t, err, "but this server to cluster", id)
 			assert.NotErrorAs(t, err, new(*MisconfiguredError), id)
 		}
-		assert.False(t, r.MustStopForOtherCluster(id, old), id)
+		assert.False(t, r.DecideYieldToOtherCluster(id, old), id)
 	}
 	_, err := r.CheckHello(&Hello{Server: 1, Incarnation: zab.Incarnation{2}, TableHash: 5, Dialled: true, At: parsed("server.1=a:1:2")})
 	assert.NoError(t, err, "a server that was emptied")

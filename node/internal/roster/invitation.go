@@ -52,9 +52,9 @@ func SuperUserOnlyACL() wire.ACL {
 	return wire.ACL{Perms: wire.PermAll, ID: wire.ID{Scheme: "digest", ID: "servers:only"}}
 }
 
-// PermissionOf returns the permission of a data directory that presents this proof. The proof is a token's public key,
+// JoinPermissionOf returns the permission of a data directory that presents this proof. The proof is a token's public key,
 // followed by the token's signature of the directory's incarnation.
-func PermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs int64) Permission {
+func JoinPermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs int64) Permission {
 	if t.Lives(GuestPath(inc), wallMs) {
 		return LetIn
 	}

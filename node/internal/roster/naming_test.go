@@ -36,7 +36,7 @@ func TestNamedGuestMustAnswerAtItsAddress(t *testing.T) {
 	r.NoteDialAnswered(4, guest.Incarnation, "d:2")
 	require.NoError(t, greetFollower(r, guest))
 
-	r.RevokePass(4)
+	r.ForgetDepartedServer(4)
 	r.NoteDialAnswered(4, guest.Incarnation, "d:2")
 	require.Error(t, greetFollower(r, guest), "it has left")
 }
@@ -56,7 +56,7 @@ func TestRemovedServerNeedsANewPermission(t *testing.T) {
 	unaware.Removed = false
 	require.NoError(t, greetFollower(r, unaware), "it must learn of its removal")
 	require.ErrorContains(t, greetFollower(r, removed), "no longer a member")
-	r.RevokePass(2)
+	r.ForgetDepartedServer(2)
 	r.NoteDialAnswered(2, removed.Incarnation, "b:2")
 	require.ErrorContains(t, greetFollower(r, removed), "no longer a member")
 

@@ -58,7 +58,7 @@ const (
 // NoteConnectFailure notes a failure, and reports whether to log it: the first failure beyond Failure.Normal is logged, and after it
 // each refusal with a new reason.
 func (r *Roster) NoteConnectFailure(at Endpoint, f Failure) (report bool) {
-	p := r.problemAt(at)
+	p := r.findOrAddProblem(at)
 	if p == nil {
 		return false
 	}
@@ -86,8 +86,8 @@ func (r *Roster) NoteConnectFailure(at Endpoint, f Failure) (report bool) {
 	return true
 }
 
-// problemAt returns the problem of an endpoint, and creates it if necessary; nil if the table is full.
-func (r *Roster) problemAt(at Endpoint) *problem {
+// findOrAddProblem returns the problem of an endpoint, and creates it if necessary; nil if the table is full.
+func (r *Roster) findOrAddProblem(at Endpoint) *problem {
 	if at.Dialled {
 		if r.servers[at.Server] == nil && len(r.servers) >= recordsMax {
 			return nil
@@ -115,9 +115,9 @@ type unlistedCaller struct {
 	sweepsSinceCall int
 }
 
-// UnknownPeerAddress returns the address of a server of an unknown cluster that keeps connecting to this one; "" for none.
+// UnknownClusterCallerAddress returns the address of a server of an unknown cluster that keeps connecting to this one; "" for none.
 // It returns an address only while this server has no data, and has found no cluster through its own node table.
-func (r *Roster) UnknownPeerAddress() string {
+func (r *Roster) UnknownClusterCallerAddress() string {
 	if r.cluster != noCluster || r.expectedCluster != noCluster || r.unlisted.sweepsSinceCall > 1 {
 		return ""
 	}

@@ -22,10 +22,10 @@ type ReplacedError struct {
 
 func (e *ReplacedError) Error() string {
 	return fmt.Sprintf("%s, which runs at %s; stop the former one%s, and move its data directory aside before you use it again",
-		refusal.Replaced.Words(uint32(e.Server)), e.Member, e.describeReplacement())
+		refusal.Replaced.Words(uint32(e.Server)), e.Member, e.formerAddressSuffix())
 }
 
-func (e *ReplacedError) describeReplacement() string {
+func (e *ReplacedError) formerAddressSuffix() string {
 	if e.At == "" {
 		return ""
 	}
@@ -35,12 +35,12 @@ func (e *ReplacedError) describeReplacement() string {
 // Refuses implements refusal.Coded.
 func (e *ReplacedError) Refuses() (uint32, refusal.Code) { return uint32(e.Server), refusal.Replaced }
 
-// NoteCommitted tells the roster the zxid of the committed configuration. Call it together with SetConfigurations.
-func (r *Roster) NoteCommitted(at zxid.Zxid) { r.committedAt = at }
+// SetCommittedConfigZxid tells the roster the zxid of the committed configuration. Call it together with SetConfigurations.
+func (r *Roster) SetCommittedConfigZxid(at zxid.Zxid) { r.committedAt = at }
 
-// checkReplaced refuses a data directory that has lost its vote, unless it answers at the member's address. At that
+// rejectReplacedVoter refuses a data directory that has lost its vote, unless it answers at the member's address. At that
 // address it may get the vote back, for example after the server was once started without its volume by mistake.
-func (r *Roster) checkReplaced(c *incomingPeer) error {
+func (r *Roster) rejectReplacedVoter(c *incomingPeer) error {
 	if c.VotesAsOf == 0 || c.VotesAsOf >= r.committedAt {
 		return nil
 	}
@@ -56,16 +56,16 @@ func (r *Roster) checkReplaced(c *incomingPeer) error {
 	return &ReplacedError{Server: c.Server, At: cmp.Or(c.claimed.dialable, c.Address), Member: c.addresses.lineOf(voter).dialable}
 }
 
-// replacedMachine is the last machine with a server's number that checkReplaced has refused.
+// replacedMachine is the last machine with a server's number that rejectReplacedVoter has refused.
 type replacedMachine struct {
 	directory       zab.Incarnation
 	refusal         *ReplacedError // nil for none
 	sweepsSinceCall int
 }
 
-// sweep forgets a machine that has not connected between two sweeps. A machine that still runs connects several times a
+// ageOrForget forgets a machine that has not connected between two sweeps. A machine that still runs connects several times a
 // second.
-func (m *replacedMachine) sweep() {
+func (m *replacedMachine) ageOrForget() {
 	m.sweepsSinceCall++
 	if m.sweepsSinceCall > 1 {
 		*m = replacedMachine{}
@@ -76,7 +76,7 @@ func (m *replacedMachine) sweep() {
 func (r *Roster) ReplacedMachines() (machines []string) {
 	for _, id := range r.serverIDs() {
 		if refused := r.servers[id].replaced.refusal; refused != nil {
-			machines = append(machines, fmt.Sprintf("the former server %d still runs%s", id, refused.describeReplacement()))
+			machines = append(machines, fmt.Sprintf("the former server %d still runs%s", id, refused.formerAddressSuffix()))
 		}
 	}
 	return machines

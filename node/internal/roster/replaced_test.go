@@ -28,7 +28,7 @@ func TestReplacedDirectoryIsRefused(t *testing.T) {
 		"it knows later members":             {Hello{VotesAsOf: 150}, false},
 	} {
 		r, cfg := runningRoster()
-		r.NoteCommitted(committedAt)
+		r.SetCommittedConfigZxid(committedAt)
 		h := test.hello
 		h.Server, h.Incarnation, h.Cluster, h.At = 2, formerDirectory, cfg.Cluster, parsed("server.2=b2:1:2")
 		_, err := r.CheckHello(&h)
@@ -40,7 +40,7 @@ func TestReplacedDirectoryIsRefused(t *testing.T) {
 
 func TestReplacedMachineIsNamedWhileItRuns(t *testing.T) {
 	r, cfg := runningRoster()
-	r.NoteCommitted(100)
+	r.SetCommittedConfigZxid(100)
 	_, refusal := r.CheckHello(&Hello{Server: 2, Incarnation: formerDirectory, Cluster: cfg.Cluster, At: parsed("server.2=b2:1:2"), VotesAsOf: 50})
 	r.ForgetDisconnected(noneConnected)
 	if got, want := r.ReplacedMachines(), []string{"the former server 2 still runs at b2:2"}; !slices.Equal(got, want) {
@@ -128,7 +128,7 @@ func TestHeartbeatsCountForTheDirectoryThatSendsThem(t *testing.T) {
 
 func TestVoterThatHasMissedAChangeIsNotReplaced(t *testing.T) {
 	r, cfg := runningRoster()
-	r.NoteCommitted(100)
+	r.SetCommittedConfigZxid(100)
 	h := Hello{Server: 2, Incarnation: zab.Incarnation{2}, Cluster: cfg.Cluster, At: parsed("server.2=a2:1:2"), VotesAsOf: 50}
 	_, err := r.CheckHello(&h)
 	assert.NoError(t, err)

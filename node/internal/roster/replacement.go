@@ -29,9 +29,9 @@ func (r *Roster) mayReplaceLostVoter(h *Hello, claimed *parsedLine) bool {
 	return claimed.dialable != r.find(h.Server).lineOf(voter).dialable
 }
 
-// AdoptLostVoterAddress replaces the node table, if the new one differs from the members only in the address of one lost voter. It
+// AdoptTableForLostVoter replaces the node table, if the new one differs from the members only in the address of one lost voter. It
 // reports whether it did. Any other change waits for a restart, as operators expect.
-func (r *Roster) AdoptLostVoterAddress(lost zxid.ServerID, table []zab.Member, contacts []addressing.Contact, hash uint64) bool {
+func (r *Roster) AdoptTableForLostVoter(lost zxid.ServerID, table []zab.Member, contacts []addressing.Contact, hash uint64) bool {
 	if hash == r.opt.TableHash || len(r.inForce) != 1 {
 		return false
 	}

@@ -48,7 +48,7 @@ func TestOnlyTheLostRowIsAdopted(t *testing.T) {
 		r, cfg := runningRoster()
 		table := slices.Clone(cfg.Members)
 		table[1].Address = "c2:1:2"
-		if adopted := r.AdoptLostVoterAddress(2, c.edit(table), nil, 6); adopted != c.want {
+		if adopted := r.AdoptTableForLostVoter(2, c.edit(table), nil, 6); adopted != c.want {
 			t.Errorf("%s: adopted is %v", name, adopted)
 		}
 		if expected := slices.Contains(r.find(2).expectedAddresses(), "c2:2"); expected != c.want {

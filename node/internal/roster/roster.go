@@ -83,7 +83,7 @@ type server struct {
 	heartbeatDirectory zab.Incarnation
 	// replaced is a machine that was refused lately, because its vote has gone to another data directory.
 	replaced replacedMachine
-	// refusedRun is set by NoteRefusedRun.
+	// refusedRun is set by NoteRefusedDialRunID.
 	refusedRun uint64
 	// tableHash is the hash of the node table with which a member was started.
 	tableHash uint64
@@ -278,7 +278,7 @@ func (r *Roster) Guests() (ids []zxid.ServerID) {
 func (r *Roster) ForgetDisconnected(connected func(zxid.ServerID) bool) (forgotten []zxid.ServerID, contactsChanged bool) {
 	for _, id := range r.serverIDs() {
 		s := r.servers[id]
-		s.replaced.sweep()
+		s.replaced.ageOrForget()
 		switch {
 		case r.survivesDisconnect(id) || connected(id):
 			s.missing = false
@@ -286,7 +286,7 @@ func (r *Roster) ForgetDisconnected(connected func(zxid.ServerID) bool) (forgott
 			s.missing = true
 		default:
 			contactsChanged = contactsChanged || s.relation.isGuest()
-			r.RevokePass(id)
+			r.ForgetDepartedServer(id)
 			if r.servers[id] == nil {
 				forgotten = append(forgotten, id)
 			}
@@ -305,9 +305,9 @@ func (r *Roster) survivesDisconnect(id zxid.ServerID) bool {
 	return s.relation == Member || s.listed != nil || id == r.opt.Self
 }
 
-// RevokePass takes a guest's GuestPass away, as ForgetDisconnected does when the guest has left, and removes its record. A member keeps
-// its record, and a server of the node table keeps its row.
-func (r *Roster) RevokePass(id zxid.ServerID) {
+// ForgetDepartedServer takes a guest's GuestPass away, as ForgetDisconnected does when the guest has left, and removes its record.
+// A member keeps its record, and a server of the node table keeps its row.
+func (r *Roster) ForgetDepartedServer(id zxid.ServerID) {
 	s := r.servers[id]
 	if s == nil {
 		return

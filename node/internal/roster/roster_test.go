@@ -174,6 +174,6 @@ func TestSecurePortsAreCompleted(t *testing.T) {
 		completed.Address = r.View().AddressWithClientPorts(&completed, cfg)
 		require.Equal(t, servers+test.want, completed.Address, test.name)
 		require.Equal(t, completed.Address, r.View().AddressWithClientPorts(&completed, cfg), "again: "+test.name)
-		require.NotZero(t, parsed(r.View().ReachableServerLine(&completed, cfg)).ClientPort, "for commands: "+test.name)
+		require.NotZero(t, parsed(r.View().ServerLineForCommands(&completed, cfg)).ClientPort, "for commands: "+test.name)
 	}
 }

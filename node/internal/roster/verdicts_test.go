@@ -112,7 +112,7 @@ func TestVerdicts(t *testing.T) {
 // writeSequence lets the original and two other machines greet a new roster, and writes a line for each step.
 func writeSequence(out *strings.Builder, random *rand.Rand) {
 	r, _ := runningRoster()
-	r.NoteCommitted(membersAt)
+	r.SetCommittedConfigZxid(membersAt)
 	chosen := []int{0, random.IntN(len(machines)), random.IntN(len(machines))}
 	connected := map[zxid.ServerID]zab.Incarnation{}
 	for range 8 {

@@ -99,10 +99,10 @@ func (a *addresses) isListedAsTLSOnly() bool {
 	return a.listed != nil && memberlist.IsTLSOnly(&a.listed.server)
 }
 
-// ReachableServerLine returns a member's complete line for commands that look for the server. Commands of every release dial the
+// ServerLineForCommands returns a member's complete line for commands that look for the server. Commands of every release dial the
 // client port, so a line with only a secure port gets one: the port from the server's setting clientPort, or else the
 // secure one; see memberlist.WithoutFalsePlainPort.
-func (v *View) ReachableServerLine(m *zab.Member, committed *zab.Configuration) string {
+func (v *View) ServerLineForCommands(m *zab.Member, committed *zab.Configuration) string {
 	addresses := v.find(m.ID)
 	completed := *m
 	completed.Address = v.AddressWithClientPorts(m, committed)

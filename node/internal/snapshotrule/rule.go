@@ -35,10 +35,10 @@ const (
 	keptBytesMax = 3 << 30
 )
 
-// MaxLogSize returns how long a log may become because of long values, on a disk with this much free space. A server keeps
+// LogAllowanceForLongValues returns how long a log may become because of long values, on a disk with this much free space. A server keeps
 // one such log for each snapshot, so the space is divided by snapshotsKept. It is divided by at least three, so that
 // the replay at a restart stays short.
-func MaxLogSize(freeBytes int64, snapshotsKept int) LogSize {
+func LogAllowanceForLongValues(freeBytes int64, snapshotsKept int) LogSize {
 	bytes := min(freeBytes/4, keptBytesMax) / int64(max(snapshotsKept, 3))
 	return LogSize{Records: bytes / recordBytes, Bytes: bytes}
 }
@@ -65,7 +65,7 @@ type State struct {
 	// RecordsChosen is set if an operator has set Settings.Records explicitly. That limit then counts transactions, as
 	// ZooKeeper's snapCount does.
 	RecordsChosen bool
-	Stretch       LogSize // see MaxLogSize; a field is 0 if long values must not raise that limit
+	Stretch       LogSize // see LogAllowanceForLongValues; a field is 0 if long values must not raise that limit
 	// Saved is the tree when the last snapshot began. The rule counts these znodes and not the current ones, because
 	// otherwise a tree that gains a znode with each record would never reach its limit.
 	Saved TreeSize
@@ -79,17 +79,17 @@ type State struct {
 // but as only one transaction in the second.
 func (s *State) SnapshotDue(replay LogSize, transactions int64) bool {
 	if !s.RecordsChosen {
-		return replay.reaches(s.LogSizeLimit())
+		return replay.reaches(s.SnapshotThreshold())
 	}
 	chosen := *s
 	chosen.Stretch.Records = 0 // the operator may have sized the disk or the restart time by the setting
 	builtIn := *s
 	builtIn.Settings.Records = max(s.Settings.Records, DefaultRecords)
-	return transactions >= chosen.LogSizeLimit().Records || replay.reaches(builtIn.LogSizeLimit())
+	return transactions >= chosen.SnapshotThreshold().Records || replay.reaches(builtIn.SnapshotThreshold())
 }
 
-// LogSizeLimit returns the amount of log at which a snapshot is due, by either measure.
-func (s *State) LogSizeLimit() LogSize {
+// SnapshotThreshold returns the amount of log at which a snapshot is due, by either measure.
+func (s *State) SnapshotThreshold() LogSize {
 	worth := s.minLogWorthSnapshot()
 	return LogSize{
 		Records: max(s.applyJitter(s.Settings.Records, 2), s.applyJitter(worth.Records, 4)), // like ZooKeeper, spread snapCount over half its value

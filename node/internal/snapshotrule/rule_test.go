@@ -29,16 +29,16 @@ func TestLimit(t *testing.T) {
 	} {
 		s := State{
 			Settings: test.settings,
-			Stretch:  MaxLogSize(100<<30, 3),
+			Stretch:  LogAllowanceForLongValues(100<<30, 3),
 			Saved:    test.tree,
 			Current:  test.tree,
 			Quiet:    test.quiet,
 			Jitter:   JitterMax,
 		}
-		require.Equal(t, test.want, s.LogSizeLimit(), test.name)
+		require.Equal(t, test.want, s.SnapshotThreshold(), test.name)
 
 		s.Jitter = 0
-		earliest := s.LogSizeLimit()
+		earliest := s.SnapshotThreshold()
 		require.Equal(t, test.want.Bytes/4*3, earliest.Bytes, test.name)
 		require.LessOrEqual(t, earliest.Records, test.want.Records/4*3, test.name)
 		require.GreaterOrEqual(t, earliest.Records, test.want.Records/2, test.name)
@@ -46,16 +46,16 @@ func TestLimit(t *testing.T) {
 }
 
 func TestKeptLogsFitTheDisk(t *testing.T) {
-	require.EqualValues(t, 1<<30, MaxLogSize(100<<30, 1).Bytes)
-	require.EqualValues(t, 256<<20, MaxLogSize(100<<30, 12).Bytes)
-	require.EqualValues(t, DefaultBytes, MaxLogSize(768<<20, 3).Bytes)
+	require.EqualValues(t, 1<<30, LogAllowanceForLongValues(100<<30, 1).Bytes)
+	require.EqualValues(t, 256<<20, LogAllowanceForLongValues(100<<30, 12).Bytes)
+	require.EqualValues(t, DefaultBytes, LogAllowanceForLongValues(768<<20, 3).Bytes)
 }
 
 func TestChosenCountIsOfTransactions(t *testing.T) {
 	s := State{
 		Settings:      LogSize{100_000, DefaultBytes},
 		RecordsChosen: true,
-		Stretch:       MaxLogSize(100<<30, 3),
+		Stretch:       LogAllowanceForLongValues(100<<30, 3),
 		Jitter:        JitterMax,
 	}
 	require.False(t, s.SnapshotDue(LogSize{Records: DefaultRecords - 1}, 99_999))

@@ -8,9 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/top"
 )
 
-// addresses carries out OpAddresses. A connection's address has the port, so it replaces the one that the session has stored.
-func (s *Server) addresses(ctx context.Context, q *peerRequest, others []member) *top.Answer {
-	s.awaitCommitted(ctx, q.Timeout()) // if that fails, only the newest sessions without a connection are missing
+// collectSessionAddresses carries out OpAddresses. A connection's address has the port, so it replaces the one that the session has stored.
+func (s *Server) collectSessionAddresses(ctx context.Context, q *peerRequest, others []member) *top.Answer {
+	s.syncWithLeader(ctx, q.Timeout()) // if that fails, only the newest sessions without a connection are missing
 	found := map[uint64]string{}
 	s.withStateReadLocked(func(st *replica.State) {
 		for _, id := range q.Sessions {
@@ -19,7 +19,7 @@ func (s *Server) addresses(ctx context.Context, q *peerRequest, others []member)
 			}
 		}
 	})
-	parts := append(s.askAll(ctx, others, q), s.timeOwnReply(func() *top.Answer { return s.connectedAddresses(q) }))
+	parts := append(s.askAll(ctx, others, q), s.runTimedLocalReply(func() *top.Answer { return s.connectedAddresses(q) }))
 	for _, p := range parts {
 		maps.Copy(found, p.Addresses)
 	}

@@ -21,17 +21,17 @@ const endBatchSize = 1000
 // server knows all its identities, and whether it has a local session.
 func (s *Server) endSessionsInCluster(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
 	target, _ := top.ParseTarget(q.Target) // Request.Check has validated it
-	own := s.timeOwnReply(func() *top.Answer {
+	own := s.runTimedLocalReply(func() *top.Answer {
 		return s.endOwnSessions(ctx, q, func(zxid.ServerID) bool { return true }, top.EndTimeouts*q.Timeout())
 	})
 	if own.Problem != "" || target.Session != 0 && own.Count > 0 {
-		return sumAnswers([]serverReply{own}), nil
+		return sumReplyCounts([]serverReply{own}), nil
 	}
 	if target.Session != 0 && !tree.IsLocalSession(target.Session) {
 		others = nil
 	}
-	answer := sumAnswers(append(s.askAll(ctx, others, q), own))
-	if answer.Count == 0 && answer.Complete() {
+	answer := sumReplyCounts(append(s.askAll(ctx, others, q), own))
+	if answer.Count == 0 && answer.AllServersSucceeded() {
 		return nil, notFound("no session matches %q; 'zabkeeper top' lists the clients", target)
 	}
 	return answer, nil
@@ -42,7 +42,7 @@ func (s *Server) endSessionsInCluster(ctx context.Context, q *peerRequest, other
 func (s *Server) endOwnSessions(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool, limit time.Duration) *top.Answer {
 	target, _ := top.ParseTarget(q.Target) // Request.Check has validated it
 	deadline, answer := time.Now().Add(limit), &top.Answer{}
-	if !s.awaitCommitted(ctx, min(limit, q.Timeout())) {
+	if !s.syncWithLeader(ctx, min(limit, q.Timeout())) {
 		return &top.Answer{Error: "no leader answers it, so it has ended no session"}
 	}
 	answer.Count = s.Clients.EndLocalSessions(target.Matches)
@@ -84,7 +84,7 @@ func (s *Server) closeSessions(ctx context.Context, sessions []uint64, operator 
 			})
 		}
 		s.Engine.RunInLoop(func(r *replica.Replica) { tree.EachFramed(framed, r.Submit) })
-		await(ctx, min(resendAfter, time.Until(deadline)), func() bool {
+		pollUntil(ctx, min(resendAfter, time.Until(deadline)), func() bool {
 			s.withStateReadLocked(func(st *replica.State) {
 				sessions = slices.DeleteFunc(sessions, func(id uint64) bool { _, live := st.Tree.Session(id); return !live })
 			})

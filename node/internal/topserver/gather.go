@@ -15,7 +15,7 @@ import (
 // sessions of the members that do not reply.
 func (s *Server) buildReport(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
 	q.Query = q.Query.WithDefaults()
-	if _, err := runSerialized(ctx, q.Timeout(), s.measuring, func() bool { q.Also = s.largestSubtrees(q.Query); return true }); err != nil {
+	if _, err := runExclusiveWithTimeout(ctx, q.Timeout(), s.measuring, func() bool { q.Also = s.largestSubtrees(q.Query); return true }); err != nil {
 		return nil, s.busyError(err)
 	}
 	parts := s.askAll(ctx, others, q)
@@ -24,19 +24,21 @@ func (s *Server) buildReport(ctx context.Context, q *peerRequest, others []membe
 		replied[zxid.ServerID(p.ID)] = p.Report != nil
 	}
 	covers := func(id zxid.ServerID) bool { return !replied[id] }
-	own := s.timeOwnReply(func() *top.Answer { return s.measureWithin(ctx, q, covers).answer(s, q.Query.Limit*overfetch) })
+	own := s.runTimedLocalReply(func() *top.Answer {
+		return s.measureWithTimeout(ctx, q, covers).reportAnswer(s, q.Query.Limit*overfetch)
+	})
 	parts = append(parts, own)
 	candidates := s.mergeReplies(q, parts, own.Problem == "", min(q.Query.Limit*overfetch, recountRowsMax))
 	for _, row := range slices.Concat(candidates.Clients, candidates.Addresses, candidates.Subtrees) {
-		q.Recount = append(q.Recount, idOf(keyOf(&row)))
+		q.Recount = append(q.Recount, hashRowKey(keyOf(&row)))
 	}
-	s.recount(ctx, q, candidates, parts, others, covers)
+	s.recountPartialReplies(ctx, q, candidates, parts, others, covers)
 	r := s.mergeReplies(q, parts, parts[len(parts)-1].Problem == "", q.Query.Limit)
 	for i, p := range parts {
 		if p.Report != nil {
 			r.PauseMs = max(r.PauseMs, p.Report.PauseMs)
 			addThrottledClients(r, p.Report.Slowed)
-			round(&p.Report.Total)
+			roundUsage(&p.Report.Total)
 			parts[i].Usage = &p.Report.Total
 		}
 	}
@@ -63,15 +65,15 @@ func (s *Server) mergeReplies(q *peerRequest, parts []serverReply, withSizes boo
 	}
 	recounted := newRowSet(q.Recount)
 	for _, t := range []table{sessions, addresses, subtrees} {
-		maps.DeleteFunc(t, func(key string, _ *top.Row) bool { return !recounted.contains(key) })
+		maps.DeleteFunc(t, func(key string, _ *top.Row) bool { return !recounted.isEmptyOrContains(key) })
 	}
 	root := subtrees[q.Query.Path]
 	delete(subtrees, root.Path)
 	if root.Path == "/" { // the totals are exact, whereas rows are estimated from samples
 		root.Watches, root.Ephemerals = r.Total.Watches, r.Total.Ephemerals
 	}
-	round(&root.Usage)
-	round(&r.Total)
+	roundUsage(&root.Usage)
+	roundUsage(&r.Total)
 	r.Clients, r.Addresses = sessions.topRows(q.Query.Sort, limit), addresses.topRows(q.Query.Sort, limit)
 	r.Subtrees = append([]top.Row{*root}, subtrees.topRows(q.Query.Sort, limit)...)
 	return r
@@ -122,17 +124,17 @@ func depthBelow(path, root string) (depth int) {
 	return depth
 }
 
-// measureWithin calls measure, but returns nil if that does not finish within the request's timeout, for example
+// measureWithTimeout calls measure, but returns nil if that does not finish within the request's timeout, for example
 // because the state stays locked.
-func (s *Server) measureWithin(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool) *measurement {
+func (s *Server) measureWithTimeout(ctx context.Context, q *peerRequest, covers func(zxid.ServerID) bool) *measurement {
 	request := *q // a measurement that is too late must not see later changes
-	m, _ := runSerialized(ctx, q.Timeout(), s.measuring, func() *measurement { return s.measure(&request, covers) })
+	m, _ := runExclusiveWithTimeout(ctx, q.Timeout(), s.measuring, func() *measurement { return s.measure(&request, covers) })
 	return m
 }
 
-// answer returns this server's part of a report, with at most the given number of rows in each table. If m is nil, the
+// reportAnswer returns this server's part of a report, with at most the given number of rows in each table. If m is nil, the
 // Answer holds an error.
-func (m *measurement) answer(s *Server, limit int) *top.Answer {
+func (m *measurement) reportAnswer(s *Server, limit int) *top.Answer {
 	if m == nil {
 		return busyAnswer()
 	}

@@ -61,32 +61,32 @@ func (s *Server) measure(q *peerRequest, covers func(zxid.ServerID) bool) *measu
 		s.State.Watches.Lock()
 		defer s.State.Watches.Unlock()
 		for path, watches := range st.Watches.SampleWatches(samplesMax) {
-			m.addPath(path, &top.Usage{Watches: watches}, 0)
+			m.addUsageToAncestors(path, &top.Usage{Watches: watches}, 0)
 		}
 	})
 	return m
 }
 
 func (m *measurement) addTraffic() {
-	for _, a := range m.s.Clients.Activity() {
+	for _, a := range m.s.Clients.SampledActivity() {
 		if m.query.Path != "/" && !zpath.Within(a.Path, m.query.Path) {
 			continue
 		}
 		u := top.Usage{Requests: a.Requests, Writes: a.Writes, Bytes: a.Bytes}
-		m.addPath(a.Path, &u, a.Counted)
+		m.addUsageToAncestors(a.Path, &u, a.Counted)
 		r := m.active[a.Session]
 		if r == nil {
 			r = &top.Row{Server: uint32(m.s.ID)}
 			m.active[a.Session] = r
 		}
 		r.Address, r.Identities = a.Client.Address, a.Client.Identities
-		addUsage(&r.Usage, shareOf(m.query.Path, &u, a.Counted))
+		addUsage(&r.Usage, usageCountedInSubtree(m.query.Path, &u, a.Counted))
 	}
 }
 
-// shareOf returns the part of u that counts in a subtree. A multi counts there as one request, however many of the
+// usageCountedInSubtree returns the part of u that counts in a subtree. A multi counts there as one request, however many of the
 // subtree's znodes it writes; see clients.Activity.Counted.
-func shareOf(subtree string, u *top.Usage, counted int) *top.Usage {
+func usageCountedInSubtree(subtree string, u *top.Usage, counted int) *top.Usage {
 	if len(subtree) <= counted {
 		return &top.Usage{Bytes: u.Bytes}
 	}
@@ -116,7 +116,7 @@ func (m *measurement) measureSession(st *replica.State, sess *session) {
 		r.Ephemerals = float64(count)
 		sampleEvery, before := st.Tree.EphemeralCount()/samplesMax+1, int(m.total.Ephemerals)
 		for path := range st.Tree.SampleEphemerals(sess.id, (before+count)/sampleEvery-before/sampleEvery, top.PathBytesMax) {
-			m.addPath(path, &top.Usage{Ephemerals: float64(sampleEvery)}, 0)
+			m.addUsageToAncestors(path, &top.Usage{Ephemerals: float64(sampleEvery)}, 0)
 		}
 	}
 	m.addSession(sess.id, r, sess.client.Address)
@@ -126,14 +126,14 @@ func (m *measurement) addSession(id uint64, r *top.Row, address string) {
 	m.pause += pausePerSession
 	addUsage(&m.total, &r.Usage)
 	r.Session = sessionText(id)
-	m.addClient(m.sessions, r, sessionRowsMax)
+	m.addRowWithPruning(m.sessions, r, sessionRowsMax)
 	if address != "" {
-		m.addClient(m.addresses, &top.Row{Address: address, Usage: r.Usage}, addressesMax)
+		m.addRowWithPruning(m.addresses, &top.Row{Address: address, Usage: r.Usage}, addressesMax)
 	}
 }
 
-func (m *measurement) addClient(t table, r *top.Row, maxRows int) {
-	if !m.only.contains(keyOf(r)) {
+func (m *measurement) addRowWithPruning(t table, r *top.Row, maxRows int) {
+	if !m.only.isEmptyOrContains(keyOf(r)) {
 		return
 	}
 	t.add(r)
@@ -143,14 +143,14 @@ func (m *measurement) addClient(t table, r *top.Row, maxRows int) {
 	}
 }
 
-// addPath counts u in the subtrees that contain path.
-func (m *measurement) addPath(path string, u *top.Usage, counted int) {
+// addUsageToAncestors counts u in the subtrees that contain path.
+func (m *measurement) addUsageToAncestors(path string, u *top.Usage, counted int) {
 	m.pause += pausePerSample
 	root := m.query.Path
 	if !zpath.Within(path, root) {
 		return
 	}
-	m.addSubtree(root, shareOf(root, u, counted))
+	m.addSubtree(root, usageCountedInSubtree(root, u, counted))
 	end := len(strings.TrimSuffix(root, "/"))
 	for depth := 0; depth < m.query.Depth && end+1 < len(path); depth++ {
 		name := path[end+1 : min(len(path), top.PathBytesMax+2)]
@@ -159,11 +159,11 @@ func (m *measurement) addPath(path string, u *top.Usage, counted int) {
 		if end > top.PathBytesMax {
 			return
 		}
-		m.addSubtree(path[:end], shareOf(path[:end], u, counted))
+		m.addSubtree(path[:end], usageCountedInSubtree(path[:end], u, counted))
 	}
 	for _, deep := range m.extraPaths {
 		if len(deep) > end && deep != root && zpath.Within(path, deep) {
-			m.addSubtree(deep, shareOf(deep, u, counted))
+			m.addSubtree(deep, usageCountedInSubtree(deep, u, counted))
 		}
 	}
 }
@@ -174,7 +174,7 @@ func (m *measurement) addSubtree(path string, u *top.Usage) {
 		addUsage(&r.Usage, u)
 	case len(m.subtrees) >= pathsMax:
 		m.hasDropped = true
-	case m.only.contains(path):
+	case m.only.isEmptyOrContains(path):
 		m.subtrees.add(&top.Row{Path: strings.Clone(path), Usage: *u})
 	}
 }

@@ -12,7 +12,7 @@ import (
 // findSessionOwner finds the client of a session or of an ephemeral znode.
 func (s *Server) findSessionOwner(ctx context.Context, q *peerRequest, others []member) (*top.Answer, error) {
 	stale := ""
-	if !s.awaitCommitted(ctx, q.Timeout()) {
+	if !s.syncWithLeader(ctx, q.Timeout()) {
 		stale = fmt.Sprintf("; server %d may be out of date, because no leader answers it", s.ID)
 	}
 	id, err := top.ParseSession(q.Target)

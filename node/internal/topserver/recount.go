@@ -16,14 +16,14 @@ import (
 // recountRowsMax limits the rows of each table in a recount, so that it fits into a message between servers.
 const recountRowsMax = 100
 
-// idOf returns a short name for the key of a row.
-func idOf(key string) uint64 {
+// hashRowKey returns a short name for the key of a row.
+func hashRowKey(key string) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(key)) // never fails
 	return h.Sum64()
 }
 
-// rowSet holds the results of idOf. If it is empty, it stands for all rows.
+// rowSet holds the results of hashRowKey. If it is empty, it stands for all rows.
 type rowSet map[uint64]bool
 
 func newRowSet(ids []uint64) rowSet {
@@ -34,7 +34,7 @@ func newRowSet(ids []uint64) rowSet {
 	return set
 }
 
-func (set rowSet) contains(key string) bool { return len(set) == 0 || set[idOf(key)] }
+func (set rowSet) isEmptyOrContains(key string) bool { return len(set) == 0 || set[hashRowKey(key)] }
 
 // recountAnswer returns the answer to a recount of these rows. If m is nil, the Answer holds an error.
 func (m *measurement) recountAnswer(ids []uint64) *top.Answer {
@@ -43,8 +43,8 @@ func (m *measurement) recountAnswer(ids []uint64) *top.Answer {
 	}
 	counts := make([][len(top.Columns)]float64, len(ids))
 	for _, r := range slices.Concat(m.sessions.rows(), m.addresses.rows(), m.subtrees.rows()) {
-		if at := slices.Index(ids, idOf(keyOf(&r))); at >= 0 {
-			round(&r.Usage)
+		if at := slices.Index(ids, hashRowKey(keyOf(&r))); at >= 0 {
+			roundUsage(&r.Usage)
 			for i, value := range r.Fields() {
 				counts[at][i] = *value
 			}
@@ -53,9 +53,9 @@ func (m *measurement) recountAnswer(ids []uint64) *top.Answer {
 	return &top.Answer{Recounted: counts}
 }
 
-// recount replaces the rows of each partial reply by that server's figures for the candidates, which q.Recount
+// recountPartialReplies replaces the rows of each partial reply by that server's figures for the candidates, which q.Recount
 // names. A server that fails keeps its rows, and gets a Problem.
-func (s *Server) recount(ctx context.Context, q *peerRequest, candidates *top.Report, parts []serverReply, others []member,
+func (s *Server) recountPartialReplies(ctx context.Context, q *peerRequest, candidates *top.Report, parts []serverReply, others []member,
 	covers func(zxid.ServerID) bool,
 ) {
 	partOf := func(number uint32) *serverReply {
@@ -64,7 +64,7 @@ func (s *Server) recount(ctx context.Context, q *peerRequest, candidates *top.Re
 	isWhole := func(m member) bool { return !partOf(uint32(m.id)).isPartial() }
 	replies := s.askAll(ctx, slices.DeleteFunc(slices.Clone(others), isWhole), q)
 	if !isWhole(member{id: s.ID}) {
-		replies = append(replies, s.timeOwnReply(func() *top.Answer { return s.measureWithin(ctx, q, covers).recountAnswer(q.Recount) }))
+		replies = append(replies, s.runTimedLocalReply(func() *top.Answer { return s.measureWithTimeout(ctx, q, covers).recountAnswer(q.Recount) }))
 	}
 	for _, reply := range replies {
 		p := partOf(reply.ID)

@@ -56,7 +56,7 @@ func NewServer(o Options) *Server {
 type peerRequest struct {
 	top.Request
 	Also     []string    `json:"also,omitempty"`    // subtrees that a report must count
-	Recount  []uint64    `json:"recount,omitempty"` // a report counts only the rows with these results of idOf
+	Recount  []uint64    `json:"recount,omitempty"` // a report counts only the rows with these results of hashRowKey
 	Operator tree.Client `json:"operator,omitzero"`
 	Digest   string      `json:"digest,omitempty"` // the digest of a new token, for OpToken
 	Nonce    string      `json:"nonce,omitempty"`  // for OpSettings; see inforce.Seal
@@ -83,7 +83,7 @@ func (s *Server) handleAdminRequest(ctx context.Context, c *clients.Conn, line s
 		return nil, errors.New("the request is not valid JSON")
 	}
 	if q.Token != "" {
-		if err := s.tokens.admit(&q.Request); err != nil {
+		if err := s.tokens.authorize(&q.Request); err != nil {
 			return nil, err
 		}
 	}
@@ -110,19 +110,19 @@ func (s *Server) handleAdminRequest(ctx context.Context, c *clients.Conn, line s
 	case top.OpOwner:
 		return s.findSessionOwner(ctx, &q, others)
 	case top.OpAddresses:
-		return s.addresses(ctx, &q, others), nil
+		return s.collectSessionAddresses(ctx, &q, others), nil
 	case top.OpEnd:
 		return s.endSessionsInCluster(ctx, &q, others)
 	case top.OpTrace:
-		return s.trace(ctx, &q, others), nil
+		return s.collectTraces(ctx, &q, others), nil
 	case top.OpSettings:
 		return s.compareSettings(ctx, &q, others), nil
 	default:
 	}
-	own := s.timeOwnReply(func() *top.Answer { return s.executeLocally(ctx, &q) })
-	a := sumAnswers(append(s.askAll(ctx, others, &q), own))
+	own := s.runTimedLocalReply(func() *top.Answer { return s.executeLocally(ctx, &q) })
+	a := sumReplyCounts(append(s.askAll(ctx, others, &q), own))
 	a.Token = secret
-	if q.Op == top.OpRelease && a.Count == 0 && a.Complete() {
+	if q.Op == top.OpRelease && a.Count == 0 && a.AllServersSucceeded() {
 		return nil, notFound("%q is not slowed; 'zabkeeper top' lists what is", q.Target)
 	}
 	return a, nil
@@ -155,27 +155,27 @@ func (s *Server) HandlePeerRequest(ctx context.Context, from zxid.ServerID, text
 		err = fmt.Errorf("answers only members, and server %d is none; ask a member", from)
 	}
 	if err == nil {
-		err = decode(text, &q)
+		err = decodeCompressedJSON(text, &q)
 	}
 	if err == nil {
 		err = q.Check()
 	}
 	if err != nil {
-		return encode(top.ErrorAnswer(err))
+		return encodeCompressedJSON(top.ErrorAnswer(err))
 	}
 	if q.Op == top.OpTrace {
 		return s.answerTrace(q.Trace)
 	}
 	if q.Op != top.OpReport {
-		return encode(s.withRole(s.executeLocally(ctx, &q)))
+		return encodeCompressedJSON(s.withRole(s.executeLocally(ctx, &q)))
 	}
 	q.Query = q.Query.WithDefaults()
-	m := s.measureWithin(ctx, &q, s.isSelf)
+	m := s.measureWithTimeout(ctx, &q, s.isSelf)
 	if len(q.Recount) > 0 {
-		return encode(m.recountAnswer(q.Recount))
+		return encodeCompressedJSON(m.recountAnswer(q.Recount))
 	}
 	for limit := q.Query.Limit * overfetch; ; limit /= 2 {
-		if answer := encode(s.withRole(m.answer(s, limit))); len(answer) <= peer.LetterBytesMax || limit <= 1 {
+		if answer := encodeCompressedJSON(s.withRole(m.reportAnswer(s, limit))); len(answer) <= peer.LetterBytesMax || limit <= 1 {
 			return answer
 		}
 	}
@@ -200,9 +200,9 @@ func (s *Server) executeLocally(ctx context.Context, q *peerRequest) *top.Answer
 	case top.OpEnd:
 		return s.endOwnSessions(ctx, q, s.isSelf, q.Timeout()*3/4)
 	case top.OpSlow, top.OpRelease:
-		return s.throttleClients(q)
+		return s.setOrRemoveThrottle(q)
 	case top.OpToken:
-		return s.acceptToken(q)
+		return s.registerWebToken(q)
 	case top.OpSettings:
 		return s.hashedSettings(q)
 	default:
@@ -213,12 +213,12 @@ func (s *Server) executeLocally(ctx context.Context, q *peerRequest) *top.Answer
 // decodedBytesMax limits what another server can make this one decompress.
 const decodedBytesMax = 4 << 20
 
-func encode(v any) []byte {
+func encodeCompressedJSON(v any) []byte {
 	text, _ := json.Marshal(v) // cannot fail, because all its numbers are finite
 	return s2.Encode(nil, text)
 }
 
-func decode(payload []byte, v any) error {
+func decodeCompressedJSON(payload []byte, v any) error {
 	if size, err := s2.DecodedLen(payload); err == nil && size <= decodedBytesMax {
 		if text, err := s2.Decode(nil, payload); err == nil && json.Unmarshal(text, v) == nil {
 			return nil
@@ -236,7 +236,7 @@ type member struct {
 }
 
 func (s *Server) otherMembers(ctx context.Context, timeout time.Duration) ([]member, error) {
-	return runSerialized(ctx, timeout, s.waitingForLoop, func() []member {
+	return runExclusiveWithTimeout(ctx, timeout, s.waitingForLoop, func() []member {
 		found := make(chan []member, 1)
 		s.Engine.RunInLoop(func(r *replica.Replica) {
 			var list []member
@@ -258,9 +258,9 @@ func (s *Server) otherMembers(ctx context.Context, timeout time.Duration) ([]mem
 	})
 }
 
-// runSerialized runs f while it holds the semaphore, and stops waiting for the result after the timeout. If f hangs, it
+// runExclusiveWithTimeout runs f while it holds the semaphore, and stops waiting for the result after the timeout. If f hangs, it
 // keeps the semaphore, so later calls time out without starting another goroutine.
-func runSerialized[T any](ctx context.Context, timeout time.Duration, semaphore chan struct{}, f func() T) (result T, err error) {
+func runExclusiveWithTimeout[T any](ctx context.Context, timeout time.Duration, semaphore chan struct{}, f func() T) (result T, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	select {
@@ -307,15 +307,15 @@ func newServerReply(id zxid.ServerID, began time.Time, a *top.Answer) serverRepl
 	return p
 }
 
-// timeOwnReply calls the given function, and returns the result as this server's reply, with the time that it took.
-func (s *Server) timeOwnReply(do func() *top.Answer) serverReply {
+// runTimedLocalReply calls the given function, and returns the result as this server's reply, with the time that it took.
+func (s *Server) runTimedLocalReply(do func() *top.Answer) serverReply {
 	began := time.Now()
 	return newServerReply(s.ID, began, s.withRole(do()))
 }
 
 // askAll sends a request to all given servers concurrently, and returns their replies.
 func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) []serverReply {
-	parts, text := make([]serverReply, len(servers)), encode(q)
+	parts, text := make([]serverReply, len(servers)), encodeCompressedJSON(q)
 	var all sync.WaitGroup
 	for i, m := range servers {
 		all.Go(func() {
@@ -324,7 +324,7 @@ func (s *Server) askAll(ctx context.Context, servers []member, q *peerRequest) [
 			began, a := time.Now(), &top.Answer{}
 			payload, err := s.Ask(ctx, m.id, text)
 			if err == nil {
-				err = decode(payload, a)
+				err = decodeCompressedJSON(payload, a)
 			}
 			if err != nil {
 				a = &top.Answer{Error: errorText(err)}
@@ -354,7 +354,7 @@ func statesOf(parts []serverReply) (states []top.ServerState) {
 	return states
 }
 
-func sumAnswers(parts []serverReply) *top.Answer {
+func sumReplyCounts(parts []serverReply) *top.Answer {
 	a := &top.Answer{Servers: statesOf(parts)}
 	for _, p := range parts {
 		a.Count += p.Count
@@ -365,8 +365,8 @@ func sumAnswers(parts []serverReply) *top.Answer {
 // pollEvery is how often await checks its condition.
 const pollEvery = 5 * time.Millisecond
 
-// await polls a condition, and reports whether it became true before the timeout.
-func await(ctx context.Context, timeout time.Duration, done func() bool) bool {
+// pollUntil polls a condition, and reports whether it became true before the timeout.
+func pollUntil(ctx context.Context, timeout time.Duration, done func() bool) bool {
 	for until := time.Now().Add(timeout); !done(); time.Sleep(pollEvery) {
 		if ctx.Err() != nil || time.Now().After(until) {
 			return false
@@ -375,10 +375,10 @@ func await(ctx context.Context, timeout time.Duration, done func() bool) bool {
 	return true
 }
 
-// awaitCommitted waits until this server has applied everything that was committed before the call. It returns false if the
+// syncWithLeader waits until this server has applied everything that was committed before the call. It returns false if the
 // server has no leader, or after the timeout.
-func (s *Server) awaitCommitted(ctx context.Context, timeout time.Duration) bool {
-	return s.Engine.Role().Leader != 0 && await(ctx, timeout, s.Clients.Sync())
+func (s *Server) syncWithLeader(ctx context.Context, timeout time.Duration) bool {
+	return s.Engine.Role().Leader != 0 && pollUntil(ctx, timeout, s.Clients.RequestReadIndex())
 }
 
 func notFound(format string, args ...any) error {

@@ -68,7 +68,7 @@ func (s *Server) Paths(sess *top.Session, limit int) (ephemerals, watches []top.
 func (s *Server) VisibleTo(session uint64) func(path string) bool {
 	for _, c := range s.Clients.Connections() {
 		if id, _ := c.Session(); id == session && id != 0 {
-			return c.PathVisibility()
+			return c.VisiblePathFilter()
 		}
 	}
 	return func(string) bool { return false }

@@ -11,7 +11,7 @@ import (
 // compareSettings carries out OpSettings. The members' hashes end here: the answer has only the result of the comparison.
 func (s *Server) compareSettings(ctx context.Context, q *peerRequest, others []member) *top.Answer {
 	q.Nonce = rand.Text()
-	parts := append(s.askAll(ctx, others, q), s.timeOwnReply(func() *top.Answer { return s.hashedSettings(q) }))
+	parts := append(s.askAll(ctx, others, q), s.runTimedLocalReply(func() *top.Answer { return s.hashedSettings(q) }))
 	servers := map[uint32][]inforce.Setting{}
 	for _, p := range parts {
 		if p.Problem == "" {

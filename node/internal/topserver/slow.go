@@ -14,8 +14,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/tree"
 )
 
-// throttleClients starts or stops throttling the matching clients of this server.
-func (s *Server) throttleClients(q *peerRequest) *top.Answer {
+// setOrRemoveThrottle starts or stops throttling the matching clients of this server.
+func (s *Server) setOrRemoveThrottle(q *peerRequest) *top.Answer {
 	target, _ := top.ParseTarget(q.Target) // Request.Check has validated it
 	if q.Op == top.OpRelease {
 		if !s.Clients.RemoveSlowdown(target.String()) {
@@ -84,7 +84,7 @@ func (s *Server) CopyThrottlesFromPeers(ctx context.Context) {
 			for _, d := range p.Report.Slowed {
 				q := &peerRequest{Op: top.OpSlow, Target: d.Target, Rate: d.Rate, ForMs: d.LeftMs}
 				if q.Check() == nil && !slices.ContainsFunc(s.throttledClients(), func(have top.ThrottledClient) bool { return have.Target == d.Target }) {
-					s.throttleClients(q)
+					s.setOrRemoveThrottle(q)
 				}
 			}
 		}

@@ -46,11 +46,11 @@ func (t table) topRows(column string, limit int) []top.Row {
 			}
 		}
 	}
-	slices.SortFunc(chosen, func(a, b *top.Row) int { return compare(first, a, b) })
+	slices.SortFunc(chosen, func(a, b *top.Row) int { return compareRowsDescending(first, a, b) })
 	rows := make([]top.Row, len(chosen))
 	for i, r := range chosen {
 		rows[i] = *r
-		round(&rows[i].Usage)
+		roundUsage(&rows[i].Usage)
 	}
 	return rows
 }
@@ -59,17 +59,17 @@ func (t table) topRows(column string, limit int) []top.Row {
 // value is 0.
 func (t table) ranking(column, limit int) (list []*top.Row) {
 	for _, r := range t {
-		if *r.Fields()[column] == 0 || len(list) == limit && compare(column, r, list[limit-1]) > 0 {
+		if *r.Fields()[column] == 0 || len(list) == limit && compareRowsDescending(column, r, list[limit-1]) > 0 {
 			continue
 		}
-		at, _ := slices.BinarySearchFunc(list, r, func(a, b *top.Row) int { return compare(column, a, b) })
+		at, _ := slices.BinarySearchFunc(list, r, func(a, b *top.Row) int { return compareRowsDescending(column, a, b) })
 		list = slices.Insert(list[:min(len(list), limit-1)], at, r)
 	}
 	return list
 }
 
-// compare sorts rows by a column in descending order, and breaks ties by their memory.
-func compare(column int, a, b *top.Row) int {
+// compareRowsDescending sorts rows by a column in descending order, and breaks ties by their memory.
+func compareRowsDescending(column int, a, b *top.Row) int {
 	if x, y := *a.Fields()[column], *b.Fields()[column]; x != y {
 		return cmp.Compare(y, x)
 	}
@@ -113,8 +113,8 @@ func addUsage(sum, u *top.Usage) {
 	}
 }
 
-// round keeps one decimal of the rates of requests and writes, and none of the other values.
-func round(u *top.Usage) {
+// roundUsage keeps one decimal of the rates of requests and writes, and none of the other values.
+func roundUsage(u *top.Usage) {
 	for _, v := range u.Fields() {
 		if v == &u.Requests || v == &u.Writes {
 			*v = math.Round(*v*10) / 10

@@ -45,8 +45,8 @@ func (t *tokens) add(digest string) {
 	t.valid = append(t.valid, token{digest, time.Now().Add(top.TokenTime)})
 }
 
-// admit returns why the holder of a request's token may not send that request, or nil if it may.
-func (t *tokens) admit(r *top.Request) error {
+// authorize returns why the holder of a request's token may not send that request, or nil if it may.
+func (t *tokens) authorize(r *top.Request) error {
 	if r.Op != top.OpCheck && r.Op != top.OpReport && r.Op != top.OpOwner {
 		return fmt.Errorf("%w: a token only shows clients", top.ErrNotOperator)
 	}
@@ -61,8 +61,8 @@ func (t *tokens) admit(r *top.Request) error {
 	return errToken
 }
 
-// acceptToken is this server's part of OpToken.
-func (s *Server) acceptToken(q *peerRequest) *top.Answer {
+// registerWebToken is this server's part of OpToken.
+func (s *Server) registerWebToken(q *peerRequest) *top.Answer {
 	s.tokens.add(q.Digest)
 	log := s.loggerWithOperator(q)
 	log.Info().Stringer("valid", top.TokenTime).Msg("an operator created a token for the web page")

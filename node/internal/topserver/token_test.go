@@ -16,7 +16,7 @@ func TestTokensOnlyShowClientsAndExpire(t *testing.T) {
 		issued.add(digest)
 		check := func(op top.Op, token string, want error) {
 			t.Helper()
-			if err := issued.admit(&top.Request{Op: op, Token: token}); !errors.Is(err, want) {
+			if err := issued.authorize(&top.Request{Op: op, Token: token}); !errors.Is(err, want) {
 				t.Errorf("%s with %q: got %v, want %v", op, token, err, want)
 			}
 		}

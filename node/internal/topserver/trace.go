@@ -20,8 +20,8 @@ const (
 	traceBatchesMax = 2 * tracing.KeptBytesMax / traceBatchBytes
 )
 
-// trace returns what this server and the other members have recorded since the request's cursors, by server number.
-func (s *Server) trace(ctx context.Context, q *peerRequest, others []member) *top.Answer {
+// collectTraces returns what this server and the other members have recorded since the request's cursors, by server number.
+func (s *Server) collectTraces(ctx context.Context, q *peerRequest, others []member) *top.Answer {
 	servers := append(slices.Clone(others), member{id: s.ID})
 	slices.SortFunc(servers, func(a, b member) int { return cmp.Compare(a.id, b.id) })
 	batches := make([]tracing.Batch, len(servers))
@@ -65,10 +65,10 @@ func (s *Server) fetchTrace(ctx context.Context, id zxid.ServerID, periodic bool
 		return s.Engine.Recorder.Read(periodic, from, traceBatchBytes), nil
 	}
 	r := &tracing.Request{Periodic: periodic, Cursors: map[uint32]tracing.Cursor{uint32(id): from}}
-	payload, err := s.Ask(ctx, id, encode(&peerRequest{Op: top.OpTrace, Trace: r}))
+	payload, err := s.Ask(ctx, id, encodeCompressedJSON(&peerRequest{Op: top.OpTrace, Trace: r}))
 	var a top.Answer
 	if err == nil {
-		err = decode(payload, &a)
+		err = decodeCompressedJSON(payload, &a)
 	}
 	switch {
 	case err != nil:
@@ -84,11 +84,11 @@ func (s *Server) fetchTrace(ctx context.Context, id zxid.ServerID, periodic bool
 // answerTrace replies to another server's fetchTrace.
 func (s *Server) answerTrace(r *tracing.Request) []byte {
 	if r == nil {
-		return encode(top.ErrorAnswer(errMalformed))
+		return encodeCompressedJSON(top.ErrorAnswer(errMalformed))
 	}
 	for limit := traceBatchBytes; ; limit /= 2 {
 		batch := s.Engine.Recorder.Read(r.Periodic, r.Cursors[uint32(s.ID)], limit)
-		answer := encode(&top.Answer{Trace: []tracing.Batch{batch}})
+		answer := encodeCompressedJSON(&top.Answer{Trace: []tracing.Batch{batch}})
 		if len(answer) <= peer.LetterBytesMax || len(batch.Messages) <= 1 {
 			return answer
 		}

@@ -44,8 +44,8 @@ func (s *TLSShare) Set(all *TLSBuffers, bytes int64) {
 	}
 }
 
-// NoteRecord notes that a record of n bytes was read.
-func (s *TLSShare) NoteRecord(all *TLSBuffers, n int) {
+// GrowForLongRecord notes that a record of n bytes was read.
+func (s *TLSShare) GrowForLongRecord(all *TLSBuffers, n int) {
 	if n > tlsShortRecordBytes && s.Bytes() > 0 {
 		s.Set(all, TLSIdleBytes+TLSRecordBytes)
 	}

@@ -10,8 +10,8 @@ func TestOnlyTLSBuffersBeyondTheFreeMemoryCount(t *testing.T) {
 	var all TLSBuffers
 	var plain, encrypted TLSShare
 	encrypted.Set(&all, TLSIdleBytes)
-	plain.NoteRecord(&all, 10_000)
-	encrypted.NoteRecord(&all, 10_000)
+	plain.GrowForLongRecord(&all, 10_000)
+	encrypted.GrowForLongRecord(&all, 10_000)
 	const buffers = TLSIdleBytes + TLSRecordBytes
 	parts := [Parts]Usage{{Bytes: 700}, {Bytes: 300}}
 	for memory, want := range map[int64]int64{0: 0, 1 << 20: 0, 1100: buffers - 100, 500: buffers} {

@@ -26,8 +26,8 @@ func (b *IdleWriteLatency) Get() time.Duration {
 	return time.Duration(max(b.estimate.Load(), b.lone.Load()))
 }
 
-// Set changes the estimate; see PeerLatencies.EstimateWriteLatency.
-func (b *IdleWriteLatency) Set(estimate time.Duration) { b.estimate.Store(int64(estimate)) }
+// SetEstimate changes the estimate; see PeerLatencies.EstimateWriteLatency.
+func (b *IdleWriteLatency) SetEstimate(estimate time.Duration) { b.estimate.Store(int64(estimate)) }
 
 // loneExcessMax is how far lone writes may raise the baseline above the estimate. They may have hit a stall, and a
 // heavy load that follows must not keep all of that stall in its baseline.

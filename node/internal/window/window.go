@@ -9,7 +9,8 @@
 //   - One write of any size always fits.
 //   - The latency on an idle cluster (IdleWriteLatency) is never measured with a write that has waited for another. So windows
 //     cannot move their own target.
-//   - The caller guards a Window with a lock, and only the event loop calls Complete. IdleWriteLatency and FsyncTime need no lock.
+//   - The caller guards a Window with a lock, and only the event loop calls CompleteOldestWrite. IdleWriteLatency and FsyncTime
+//     need no lock.
 package window
 
 import (
@@ -85,8 +86,8 @@ func (w *Window) StartTiming(now time.Duration, applied zxid.Zxid) {
 	w.sample = sample{position: w.writes, at: now, applied: applied, bytes: w.bytes}
 }
 
-// Complete counts the oldest write as applied in record z. If that write was being timed, it adjusts the window.
-func (w *Window) Complete(bodyBytes int, now time.Duration, z zxid.Zxid) {
+// CompleteOldestWrite counts the oldest write as applied in record z. If that write was being timed, it adjusts the window.
+func (w *Window) CompleteOldestWrite(bodyBytes int, now time.Duration, z zxid.Zxid) {
 	w.bytes -= bodyBytes + writeOverhead
 	w.writes--
 	if bodyBytes > w.sizeMin {

@@ -39,7 +39,7 @@ func newPipeline(writers int, latency time.Duration) *pipeline {
 
 func (p *pipeline) moveTo(latency time.Duration) {
 	p.latency = latency
-	p.baseline.Set(latency)
+	p.baseline.SetEstimate(latency)
 }
 
 // nextDue returns when a write that is submitted now is answered.
@@ -67,7 +67,7 @@ func (p *pipeline) run(length time.Duration) (wait time.Duration, busy float64) 
 		p.inFlight = p.inFlight[1:]
 		p.now = first.due
 		p.applied++
-		first.window.Complete(testWriteBytes, p.now, p.applied)
+		first.window.CompleteOldestWrite(testWriteBytes, p.now, p.applied)
 	}
 	return wait, float64(time.Duration(done)*p.cost) / float64(length)
 }
@@ -108,7 +108,7 @@ func (p *pipeline) writeAlone(took time.Duration, behind zxid.Zxid) {
 	w.StartTiming(p.now, p.applied)
 	p.now += took
 	p.applied += behind + 1
-	w.Complete(testWriteBytes, p.now, p.applied)
+	w.CompleteOldestWrite(testWriteBytes, p.now, p.applied)
 }
 
 func TestWindowOpensAtADistanceThatHeartbeatsMiss(t *testing.T) {

@@ -19,17 +19,17 @@ func (s *logLocator) warnOfMisplacedLog(log string) {
 	const how = "To move the log, unless this server is only a trial on a copy, stop the server, and as its user run '%s'"
 	wanted := s.configuredLogDir()
 	switch {
-	case s.LogDir == "" && (!s.ZooCfg || logDirOf(log) == log):
+	case s.LogDir == "" && (!s.ZooCfg || dataLogDirSettingFor(log) == log):
 		// An operator has made the link on purpose, because without a zoo.cfg that is the only way to move the log.
 	case wanted != "" && !mayLink():
 		s.addCaveat("the log is in %s, and not in dataLogDir, because this user may not create symbolic links; "+
 			"a new server uses dataLogDir if Windows is in Developer Mode", log)
 	case wanted == "":
 		s.addCaveat("the log is in %s, and not in dataDir. To keep it there, set dataLogDir=%s. "+how,
-			log, logDirOf(log), s.copyCommand(s.link, log))
+			log, dataLogDirSettingFor(log), s.copyCommand(s.link, log))
 	case s.isUsedByAnother(wanted), s.isForeignLog(wanted):
 		s.addCaveat("the log is in %s, because dataLogDir has the log of another data directory; correct the setting", log)
-	case mayExist(wanted):
+	case existsOrIsForbidden(wanted):
 		// The command begins with a test, so that it does nothing if the operator runs it twice.
 		const replace = "test ! -e %[2]s && mv %[1]s %[2]s && mv %[3]s %[1]s && ln -sfn %[1]s %[4]s"
 		s.addCaveat("the log is in %s, and not in dataLogDir; the server does not use the files in %s. "+how,
@@ -76,7 +76,7 @@ func (s *logLocator) sharedFolderError(owner, name string) error {
 	link := filepath.Join(s.Data, name)
 	folder := resolveSymlinks(link)
 	copyAll, unlinkAll := s.copyCommand(link, folder), remedy.Command(owner, "unlink %s", filepath.Join(owner, name))
-	if snap := filepath.Join(s.Data, "snap"); link != snap && s.otherOwner(snap, "snap") == owner {
+	if snap := filepath.Join(s.Data, "snap"); link != snap && s.otherDataDirOwning(snap, "snap") == owner {
 		copyAll += " && " + s.copyCommand(snap, snap)
 		unlinkAll += " && " + remedy.Command(owner, "unlink %s", filepath.Join(owner, "snap"))
 	}
@@ -105,7 +105,7 @@ func describeLastWrite(log string) string {
 
 // linkCommand returns the command that makes the server use the log in dataLogDir.
 func (s *logLocator) linkCommand() string {
-	if mayExist(s.link) && linkTarget(s.link) == "" {
+	if existsOrIsForbidden(s.link) && linkTarget(s.link) == "" {
 		return remedy.Command(s.Data, "test ! -L %[2]s && mv %[2]s %[3]s && ln -s %[1]s %[2]s", s.configuredLogDir(), s.link, unusedName(s.link+".outdated"))
 	}
 	return remedy.Command(s.Data, "ln -sfn %s %s", s.configuredLogDir(), s.link)

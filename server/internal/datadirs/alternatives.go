@@ -28,9 +28,9 @@ const (
 	Continue // it uses that directory
 )
 
-// DataDirectory returns the directory with which a server starts. The caller should put it into Settings.Data. It
+// ChooseDataDir returns the directory with which a server starts. The caller should put it into Settings.Data. It
 // chooses an alternative only if no server has ever served from the configured directory, so no data is left behind.
-func DataDirectory(settings Settings) string {
+func ChooseDataDir(settings Settings) string {
 	s := newLogLocator(settings)
 	for _, other := range s.Alternatives {
 		// Choose the alternative even if a server still runs in it, as during a restart. This start then fails to get
@@ -44,7 +44,9 @@ func DataDirectory(settings Settings) string {
 
 // isUnused reports whether no server has ever served from the data directory. The directory may exist nevertheless, if
 // a start created it and then failed to open its ports.
-func (s *logLocator) isUnused() bool { return isNew(s.Data) || s.dir != nil && s.dir.IsFresh() }
+func (s *logLocator) isUnused() bool {
+	return lacksIdentityFile(s.Data) || s.dir != nil && s.dir.IsFresh()
+}
 
 // HasServed reports whether a server has served from a data directory. A damaged one counts, so
 // that the node reports the damage.
@@ -59,15 +61,15 @@ func (s *logLocator) hasDataOfThisServer(other string) bool {
 	return !zkfiles.SameDirectory(other, s.Data)
 }
 
-// checkAlternatives keeps a server from silently serving an empty tree while its data is in another default directory.
-func (s *logLocator) checkAlternatives() error {
+// checkDataNotInOtherDir keeps a server from silently serving an empty tree while its data is in another default directory.
+func (s *logLocator) checkDataNotInOtherDir() error {
 	const fix = "name the right directory with --data or the setting data (dataDir in a zoo.cfg)"
 	for _, other := range s.Alternatives {
 		fact := fmt.Sprintf("%s has the data of a server %d", other.Dir, s.Server)
 		switch {
 		case other.Then == Continue && other.Dir == s.Data:
 			s.warn("%s, so this server continues there, although --config has another default; %s", fact, fix)
-		case !s.hasDataOfThisServer(other.Dir), isRunning(other.Dir), s.isUnused() && !mayHaveZnodes(other.Dir):
+		case !s.hasDataOfThisServer(other.Dir), isRunning(other.Dir), s.isUnused() && !mayHaveClientZnodes(other.Dir):
 			// The other directory belongs to another server, is in use, or has no znodes that clients could miss.
 			continue
 		case !s.isUnused():
@@ -82,7 +84,7 @@ func (s *logLocator) checkAlternatives() error {
 	return nil
 }
 
-func mayHaveZnodes(dir string) bool {
+func mayHaveClientZnodes(dir string) bool {
 	content, err := disk.Read(vfs.OS{}, dir, false)
 	return err != nil || disk.CountClientZnodes(content.Tree) > 0
 }

@@ -18,14 +18,14 @@ func WithChownAdvice(err error, dir string) error {
 			return fmt.Errorf("%w; name a directory that this user may create, with --data or the setting data (dataDir in a zoo.cfg)", err)
 		}
 		return fmt.Errorf("%w; if another user started this server before, give %s to this user with 'chown -R'",
-			err, strings.Join(foldersOf(dir, file.Path), " and "))
+			err, strings.Join(pathsToChown(dir, file.Path), " and "))
 	}
 	return err
 }
 
-// foldersOf returns the paths that the server's user must own: the data directory, the targets of its symbolic links
+// pathsToChown returns the paths that the server's user must own: the data directory, the targets of its symbolic links
 // (which 'chown -R' does not follow), and the file to which the server was denied access.
-func foldersOf(data, denied string) []string {
+func pathsToChown(data, denied string) []string {
 	all := []string{data}
 	add := func(path string) {
 		contains := func(dir string) bool {

@@ -71,7 +71,7 @@ type LogLocation struct {
 	Warnings []string
 }
 
-// logLocator is the state of Find.
+// logLocator is the state of LocateLog.
 type logLocator struct {
 	Settings
 	found LogLocation
@@ -81,11 +81,11 @@ type logLocator struct {
 	ends  map[string]disk.LogEnd
 }
 
-// Find decides where a server keeps its log, or returns why it must not start.
-func Find(settings Settings) (LogLocation, error) { return newLogLocator(settings).find() }
+// LocateLog decides where a server keeps its log, or returns why it must not start.
+func LocateLog(settings Settings) (LogLocation, error) { return newLogLocator(settings).find() }
 
 func (s *logLocator) find() (LogLocation, error) {
-	for _, step := range []func() error{s.checkRestoring, s.checkNameConflicts, s.checkAlternatives, s.findLog, s.checkSnapshots} {
+	for _, step := range []func() error{s.checkRestoring, s.checkNameConflicts, s.checkDataNotInOtherDir, s.findLog, s.checkSnapshotLink} {
 		if err := step(); err != nil {
 			return LogLocation{}, err
 		}
@@ -104,18 +104,19 @@ func newLogLocator(settings Settings) *logLocator {
 	return s
 }
 
-// FindDryRun is Find for a server that does not start now. It also reads the end of the log, to report what the node would refuse.
-func FindDryRun(settings Settings) (LogLocation, error) {
+// LocateAndVerifyLog is LocateLog for a server that does not start now. It also reads the end of the log, to report what the node
+// would refuse.
+func LocateAndVerifyLog(settings Settings) (LogLocation, error) {
 	s := newLogLocator(settings)
 	found, err := s.find()
-	if err != nil || found.Relink || !s.hasHadLog() {
+	if err != nil || found.Relink || !s.hasAcceptedEpoch() {
 		return found, err
 	}
 	if owner := s.dir.Identity().Server; owner != s.Server {
 		found.Warnings = append(found.Warnings, fmt.Sprintf("%s belongs to server %d, so server %d will not start with its data",
 			s.Data, owner, s.Server))
 	}
-	if disk.LooksComplete(vfs.OS{}, s.dir) {
+	if disk.LogLooksComplete(vfs.OS{}, s.dir) {
 		return found, nil
 	}
 	switch err := s.logEnd(s.link).Err; {
@@ -139,7 +140,7 @@ func (s *logLocator) checkRestoring() error {
 	if s.Restores {
 		return nil
 	}
-	return datadir.CheckRestoring(vfs.OS{}, s.Data)
+	return datadir.CheckNoUnfinishedRestore(vfs.OS{}, s.Data)
 }
 
 // checkNameConflicts returns an error if a name that the server needs in its data directory is taken by a file instead of a

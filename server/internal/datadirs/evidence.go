@@ -11,15 +11,15 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// hasHadLog reports whether the server may have logged a record, which it does only after it has accepted an epoch.
-func (s *logLocator) hasHadLog() bool { return s.dir != nil && s.dir.Meta().Accepted > 0 }
+// hasAcceptedEpoch reports whether the server may have logged a record, which it does only after it has accepted an epoch.
+func (s *logLocator) hasAcceptedEpoch() bool { return s.dir != nil && s.dir.Meta().Accepted > 0 }
 
 // logEnd returns where a log ends. It reads the whole log, so a start calls it only if there are two logs, or if their
 // stamps (see the package comment) disagree.
 func (s *logLocator) logEnd(log string) disk.LogEnd {
 	log = resolveSymlinks(log)
 	if _, read := s.ends[log]; !read {
-		s.ends[log] = disk.ReadLogEnd(vfs.OS{}, s.Data, log)
+		s.ends[log] = disk.InspectLog(vfs.OS{}, s.Data, log)
 	}
 	return s.ends[log]
 }
@@ -88,7 +88,7 @@ func (s *logLocator) isForeignLog(log string) bool {
 		return true
 	}
 	// A first segment does not name its cluster, but its first record does.
-	own, _ := wal.Find(vfs.OS{}, s.link, zxid.New(1, 0), nil)
-	other, _ := wal.Find(vfs.OS{}, log, zxid.New(1, 0), nil)
+	own, _ := wal.LastPositionThrough(vfs.OS{}, s.link, zxid.New(1, 0), nil)
+	other, _ := wal.LastPositionThrough(vfs.OS{}, log, zxid.New(1, 0), nil)
 	return own.Zxid == other.Zxid && own.Chain != other.Chain
 }

@@ -32,7 +32,7 @@ func (s *logLocator) findLog() error {
 	}
 	s.found.LockFile = s.lockFile()
 	log := cmp.Or(s.found.Target, s.link)
-	if err := s.checkLog(log); err != nil {
+	if err := s.checkLogIsOwnAndCurrent(log); err != nil {
 		return err
 	}
 	if s.isAtConfiguredPath(log) {
@@ -41,7 +41,7 @@ func (s *logLocator) findLog() error {
 	}
 	s.found.LogDir = s.Data
 	if s.found.Target != "" {
-		s.found.LogDir = logDirOf(resolveSymlinks(log))
+		s.found.LogDir = dataLogDirSettingFor(resolveSymlinks(log))
 	}
 	s.warnOfMisplacedLog(resolveSymlinks(log))
 	return nil
@@ -50,19 +50,19 @@ func (s *logLocator) findLog() error {
 // chooseLog decides whether the link must change, following the package comment (rule 1).
 func (s *logLocator) chooseLog() error {
 	wanted := s.configuredLogDir()
-	if s.found.Target == "" && !mayExist(s.link) && !s.hasHadLog() || s.hasUselessLink() {
+	if s.found.Target == "" && !existsOrIsForbidden(s.link) && !s.hasAcceptedEpoch() || s.hasDanglingRelativeLink() {
 		// The server has never logged a record, so an empty log loses nothing.
 		return s.chooseNewLog(wanted)
 	}
 	if s.isSameByAnotherName(s.found.Target, wanted) {
 		// The files stay the same. Link to the path in the settings, because the operator may delete the old path.
-		s.linkTo(wanted)
+		s.planRelinkTo(wanted)
 	} else if s.hasSecondLog() {
 		if err := s.chooseBetweenTwoLogs(wanted); err != nil {
 			return err
 		}
 	}
-	if !s.found.Relink && !mayExist(s.link) {
+	if !s.found.Relink && !existsOrIsForbidden(s.link) {
 		// The log is missing. If the server began with an empty one, it would vote as if it had never acknowledged its
 		// writes.
 		return s.missingLogError(cmp.Or(s.found.Target, s.link))
@@ -70,7 +70,7 @@ func (s *logLocator) chooseLog() error {
 	return nil
 }
 
-func (s *logLocator) linkTo(target string) {
+func (s *logLocator) planRelinkTo(target string) {
 	s.found.Target = target
 	s.found.Relink = true
 }
@@ -83,17 +83,17 @@ func (s *logLocator) hasSecondLog() bool {
 
 // chooseBetweenTwoLogs compares the records of the linked log, which may be missing, with those in dataLogDir.
 func (s *logLocator) chooseBetweenTwoLogs(wanted string) error {
-	if s.found.Target == "" && !mayExist(s.link) {
+	if s.found.Target == "" && !existsOrIsForbidden(s.link) {
 		// The data directory has neither a log nor a link, so the log in dataLogDir is the only candidate. If there is a sign
 		// that it lacks records, it stays unlinked, and chooseLog refuses the start.
 		if _, why := s.freshnessOf(wanted); why == nil {
-			s.linkTo(wanted)
+			s.planRelinkTo(wanted)
 		}
 		return nil
 	}
 	linked, named := s.logEnd(s.link), s.logEnd(wanted)
 	if linked.Contradicts(named) {
-		if owner := s.otherOwner(wanted, "log"); owner != "" && isRunning(owner) {
+		if owner := s.otherDataDirOwning(wanted, "log"); owner != "" && isRunning(owner) {
 			// This directory is a copy whose settings still name the log of its running original. Each keeps its own log.
 			return nil
 		}
@@ -106,12 +106,12 @@ func (s *logLocator) chooseBetweenTwoLogs(wanted string) error {
 	if isProven && s.found.Target != "" && !s.isUsedByAnother(wanted) {
 		// The new log has every record of the old one, and no other server writes to it. Only a link changes, so the old files stay.
 		s.warn("dataLogDir has changed: the server continues with the complete log in %s, and does not use %s any more", wanted, s.found.Target)
-		s.linkTo(wanted)
+		s.planRelinkTo(wanted)
 	} else if continues && containsLog(s.link) {
 		// The additional records may be acknowledged writes of this server, or those of a copy. Only the operator knows.
 		return s.twoLogsError("differ, and dataLogDir has the longer one")
 	}
-	// Unless the link has changed above, the server keeps the log that it had, which checkLog still examines.
+	// Unless the link has changed above, the server keeps the log that it had, which checkLogIsOwnAndCurrent still examines.
 	return nil
 }
 
@@ -120,11 +120,11 @@ func (s *logLocator) chooseBetweenTwoLogs(wanted string) error {
 // would otherwise give clients an empty tree.
 func (s *logLocator) chooseNewLog(wanted string) error {
 	misplaced := filepath.Join(s.Data, inLogDir)
-	if isNew(s.Data) && (wanted != "" && !isNew(s.LogDir) || containsLog(misplaced) && isNew(filepath.Dir(misplaced))) {
+	if lacksIdentityFile(s.Data) && (wanted != "" && !lacksIdentityFile(s.LogDir) || containsLog(misplaced) && lacksIdentityFile(filepath.Dir(misplaced))) {
 		return fmt.Errorf("%s has no data of a server, and seems to be swapped with the folder for the log: correct the mounts, "+
 			"or dataDir and dataLogDir. For a new server, name empty folders", s.Data)
 	}
-	if isNew(s.Data) && containsLog(wanted) {
+	if lacksIdentityFile(s.Data) && containsLog(wanted) {
 		// Refuse before the link is created. If the server linked to this old log, it would do so again at every start,
 		// however often the operator emptied the data directory.
 		return fmt.Errorf("%s has the log of a server, but %s has none of that server's other data. If that is a disk of its own, "+
@@ -136,20 +136,20 @@ func (s *logLocator) chooseNewLog(wanted string) error {
 		wanted = "" // warnOfMisplacedLog warns that dataLogDir is not used
 	}
 	s.found.Target = wanted
-	s.found.Relink = wanted != "" || s.hasUselessLink()
+	s.found.Relink = wanted != "" || s.hasDanglingRelativeLink()
 	return nil
 }
 
-// hasUselessLink recognizes a link whose target is a relative dataLogDir. That link leads nowhere, so no server has started with it, or
-// logged a record.
-func (s *logLocator) hasUselessLink() bool {
+// hasDanglingRelativeLink recognizes a link whose target is a relative dataLogDir. That link leads nowhere, so no server has
+// started with it, or logged a record.
+func (s *logLocator) hasDanglingRelativeLink() bool {
 	text, _ := os.Readlink(s.link)
-	return strings.HasSuffix(text, inLogDir) && !filepath.IsAbs(text) && !mayExist(s.link) && isNew(s.Data)
+	return strings.HasSuffix(text, inLogDir) && !filepath.IsAbs(text) && !existsOrIsForbidden(s.link) && lacksIdentityFile(s.Data)
 }
 
 // isSameByAnotherName reports whether the settings name the link's target by another path, which does not lead through the link.
 func (s *logLocator) isSameByAnotherName(target, wanted string) bool {
-	return target != "" && target != wanted && mayExist(wanted) && linkTarget(wanted) == "" && zkfiles.SameDirectory(target, wanted)
+	return target != "" && target != wanted && existsOrIsForbidden(wanted) && linkTarget(wanted) == "" && zkfiles.SameDirectory(target, wanted)
 }
 
 // isAtConfiguredPath reports whether a log is where the settings say.
@@ -164,8 +164,8 @@ func (s *logLocator) isAtConfiguredPath(log string) bool {
 	return !containsLog(wanted) && isBelow(resolveSymlinks(log), s.LogDir)
 }
 
-// logDirOf returns the dataLogDir that names a log.
-func logDirOf(log string) string {
+// dataLogDirSettingFor returns the dataLogDir that names a log.
+func dataLogDirSettingFor(log string) string {
 	return cmp.Or(strings.TrimSuffix(log, string(filepath.Separator)+inLogDir), log)
 }
 
@@ -181,8 +181,8 @@ func (s *logLocator) lockFile() string {
 	return filepath.Join(filepath.Dir(s.found.Target), "lock")
 }
 
-// checkLog returns an error if a log belongs to another server, or is outdated (rules 2 and 3 of the package comment).
-func (s *logLocator) checkLog(log string) error {
+// checkLogIsOwnAndCurrent returns an error if a log belongs to another server, or is outdated (rules 2 and 3 of the package comment).
+func (s *logLocator) checkLogIsOwnAndCurrent(log string) error {
 	if s.dir == nil {
 		return nil // a new server has no records to lose, and the node refuses a directory that it cannot read
 	}
@@ -190,7 +190,7 @@ func (s *logLocator) checkLog(log string) error {
 	if stamp.IsUnrelatedTo(s.stamp) {
 		return s.lostLogError(log, fmt.Errorf("it is that of another server, whose data directory was %s", stamp.Directory))
 	}
-	if stamp.Start < s.stamp.Start && !s.found.Relink && s.hasHadLog() {
+	if stamp.Start < s.stamp.Start && !s.found.Relink && s.hasAcceptedEpoch() {
 		// The log's stamp, which counts the server's starts, has missed a start. That is only a suspicion, so read the
 		// records before refusing.
 		if age, why := s.freshnessOf(log); age == behind {
@@ -200,7 +200,7 @@ func (s *logLocator) checkLog(log string) error {
 	if s.found.Target == "" {
 		return nil // a log inside the data directory is that directory's own
 	}
-	if err := s.checkOwner(log); err != nil {
+	if err := s.checkLogOwnership(log); err != nil {
 		return err
 	}
 	if isLocked(s.found.LockFile) && !isRunning(s.Data) {

@@ -52,7 +52,7 @@ func (m *machine) do(steps string) {
 			m.do("start; write " + argument + "; end")
 		case "start":
 			require.NoError(m.t, m.open())
-			require.NoError(m.t, IncrementBootCount(m.settings.Data))
+			require.NoError(m.t, StampNewStart(m.settings.Data))
 			if !m.follows || m.state.Zxid == 0 {
 				m.beginEpoch()
 			}
@@ -97,7 +97,7 @@ func (m *machine) shell(command string) error {
 
 // open is a start up to the point where the server opens its ports.
 func (m *machine) open() error {
-	found, lock, err := Open(m.settings)
+	found, lock, err := LockAndLinkLog(m.settings)
 	if err != nil {
 		return err
 	}

@@ -13,12 +13,12 @@ import (
 // the link. The copy is complete once the link is gone.
 const movedLog = "log.moved"
 
-// moveLogInside replaces the link "log" by a copy of its target, if that is in Settings.Fleeting.
+// moveEphemeralLogIntoDataDir replaces the link "log" by a copy of its target, if that is in Settings.Fleeting.
 // The old files stay. The caller holds the lock of the data directory.
-func moveLogInside(s Settings) (moved bool, err error) {
+func moveEphemeralLogIntoDataDir(s Settings) (moved bool, err error) {
 	link, copied := filepath.Join(s.Data, "log"), filepath.Join(s.Data, movedLog)
 	if target := linkTarget(link); s.Fleeting != "" && containsLog(target) && isBelow(target, s.Fleeting) {
-		if _, err := Find(s); err != nil {
+		if _, err := LocateLog(s); err != nil {
 			return false, nil // the caller reports why this log must not be used
 		}
 		if err := copyDurably(target, copied); err != nil {
@@ -28,7 +28,7 @@ func moveLogInside(s Settings) (moved bool, err error) {
 			return false, err
 		}
 	}
-	if _, err := os.Lstat(link); err == nil || !mayExist(copied) {
+	if _, err := os.Lstat(link); err == nil || !existsOrIsForbidden(copied) {
 		return false, nil
 	}
 	if err := os.Rename(copied, link); err != nil {
@@ -65,7 +65,7 @@ func fsyncFile(name string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// describeMove returns the warnings about the result of moveLogInside.
+// describeMove returns the warnings about the result of moveEphemeralLogIntoDataDir.
 func describeMove(s Settings, moved bool, err error) []string {
 	switch {
 	case err != nil:

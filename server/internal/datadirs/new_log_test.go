@@ -10,9 +10,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// open is Open for a server that ends at once.
+// open is LockAndLinkLog for a server that ends at once.
 func open(s Settings) (LogLocation, error) {
-	found, lock, err := Open(s)
+	found, lock, err := LockAndLinkLog(s)
 	if lock != nil {
 		err = lock.Close()
 	}
@@ -22,7 +22,7 @@ func open(s Settings) (LogLocation, error) {
 func TestLogInItsOwnDirectory(t *testing.T) {
 	dir := t.TempDir()
 	s := Settings{Data: dir + "/data", LogDir: dir + "/volume"}
-	_, lock, err := Open(s)
+	_, lock, err := LockAndLinkLog(s)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(s.Data+"/log/x", nil, 0o600))
 	require.FileExists(t, dir+"/volume/zabkeeper/log/x")
@@ -39,7 +39,7 @@ func TestLogInItsOwnDirectory(t *testing.T) {
 func TestAnExistingLogStaysWhereItIs(t *testing.T) {
 	s := Settings{Data: t.TempDir(), LogDir: t.TempDir()}
 	require.NoError(t, os.Mkdir(s.Data+"/log", 0o750))
-	found, lock, err := Open(s)
+	found, lock, err := LockAndLinkLog(s)
 	require.NoError(t, err)
 	require.Nil(t, lock)
 	require.DirExists(t, s.Data+"/log")
@@ -96,7 +96,7 @@ func TestLogDirectoryLayouts(t *testing.T) {
 			require.NoError(t, os.WriteFile(log+"/x", nil, 0o600), test)
 		}
 		require.FileExists(t, filepath.Join(dir, test.want, "x"), test)
-		found, err := Find(s)
+		found, err := LocateLog(s)
 		require.NoError(t, err, test)
 		require.Len(t, found.Warnings, 1, test)
 		require.Contains(t, found.Warnings[0], "such as x", test)

@@ -12,11 +12,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// Open carries out what Find decides. The server must hold the returned lock while it runs. The lock is nil if the log
+// LockAndLinkLog carries out what LocateLog decides. The server must hold the returned lock while it runs. The lock is nil if the log
 // is in the data directory.
-func Open(s Settings) (found LogLocation, lock io.Closer, err error) {
-	if !isNew(s.Data) {
-		// Lock the data directory, because a server that still runs in it could add a record after Find has compared
+func LockAndLinkLog(s Settings) (found LogLocation, lock io.Closer, err error) {
+	if !lacksIdentityFile(s.Data) {
+		// Lock the data directory, because a server that still runs in it could add a record after LocateLog has compared
 		// the logs.
 		own, err := vfs.OS{}.Lock(filepath.Join(s.Data, "lock"))
 		if err != nil {
@@ -24,8 +24,8 @@ func Open(s Settings) (found LogLocation, lock io.Closer, err error) {
 		}
 		defer own.Close() //nolint:errcheck // the node locks it again
 	}
-	moved, moveErr := moveLogInside(s)
-	if found, err = Find(s); err != nil {
+	moved, moveErr := moveEphemeralLogIntoDataDir(s)
+	if found, err = LocateLog(s); err != nil {
 		return found, nil, errors.Join(moveErr, err)
 	}
 	found.Warnings = append(found.Warnings, describeMove(s, moved, moveErr)...)
@@ -79,9 +79,9 @@ func relink(data, target string) error {
 	return vfs.OS{}.SyncDir(data)
 }
 
-// IncrementBootCount raises the count of starts in the stamps (see the package comment), so that a later start recognizes
+// StampNewStart raises the count of starts in the stamps (see the package comment), so that a later start recognizes
 // earlier copies of the log as outdated. Call it when the start has succeeded, before the first record is logged.
-func IncrementBootCount(data string) error {
+func StampNewStart(data string) error {
 	return writeOwnerStamps(data, filepath.Join(data, "log"), 1)
 }
 
@@ -90,7 +90,7 @@ var writeStamps = dirowner.Write // tests replace it, because they cannot fill a
 // writeOwnerStamps writes the stamps, which record that the linked folders belong to the data directory. It raises their count of
 // starts by the given number. A directory that has never had a link needs no stamps.
 func writeOwnerStamps(data, log string, starts uint64) error {
-	if isNew(data) == containsLog(log) {
+	if lacksIdentityFile(data) == containsLog(log) {
 		// This is a log without its data directory, or the reverse. The node will refuse to start, and the stamps must still
 		// describe the real files when the operator has brought those back.
 		return nil
@@ -98,7 +98,7 @@ func writeOwnerStamps(data, log string, starts uint64) error {
 	folders := []string{log}
 	if snap := filepath.Join(data, "snap"); linkTarget(snap) != "" {
 		folders = append(folders, snap)
-	} else if dirowner.Read(data).Start == 0 && resolveSymlinks(log) == filepath.Join(resolveSymlinks(data), "log") || !mayExist(log) {
+	} else if dirowner.Read(data).Start == 0 && resolveSymlinks(log) == filepath.Join(resolveSymlinks(data), "log") || !existsOrIsForbidden(log) {
 		return nil
 	}
 	err := writeStamps(resolveSymlinks(data), folders, starts)

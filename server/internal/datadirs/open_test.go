@@ -27,7 +27,7 @@ func TestServerStartsOnAFullDisk(t *testing.T) {
 func TestAllFoldersGetAStampOrNone(t *testing.T) {
 	m := newMachine(t)
 	m.do("run a; mkdir -p data/used-by.tmp/obstacle")
-	require.Error(t, IncrementBootCount(m.settings.Data))
+	require.Error(t, StampNewStart(m.settings.Data))
 	m.do("cmp data/used-by data/log/used-by")
 }
 
@@ -55,7 +55,7 @@ func TestRefusalsNameBothHistories(t *testing.T) {
 		m.do(steps)
 		const sums = "find . -name 'log.*' -o -name 'snapshot.*' -o -name meta | sort | xargs cksum"
 		m.do(sums + " >before")
-		_, predicted := FindDryRun(m.settings)
+		_, predicted := LocateAndVerifyLog(m.settings)
 		require.Regexp(t, want, predicted)
 		require.Regexp(t, want, m.open())
 		m.do(sums + " | cmp before -")
@@ -66,7 +66,7 @@ func TestRefusalsNameBothHistories(t *testing.T) {
 func TestPredictReadsOnlyTheEndOfALoneLog(t *testing.T) {
 	m := newMachine(t)
 	m.do("start; load; end; echo damaged >data/log/log.0000000000000000")
-	_, err := FindDryRun(m.settings)
+	_, err := LocateAndVerifyLog(m.settings)
 	require.NoError(t, err)
 }
 

@@ -8,9 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/zkfiles"
 )
 
-// otherOwner returns the data directory that has used a folder last, if that is another server's directory and still
+// otherDataDirOwning returns the data directory that has used a folder last, if that is another server's directory and still
 // links to the folder under the given name, "log" or "snap". Otherwise it returns "".
-func (s *logLocator) otherOwner(folder, name string) string {
+func (s *logLocator) otherDataDirOwning(folder, name string) string {
 	if owner := dirowner.Read(folder).Directory; s.isLinkedFromOtherDataDir(owner, folder, name) {
 		return owner
 	}
@@ -19,19 +19,19 @@ func (s *logLocator) otherOwner(folder, name string) string {
 
 // isLinkedFromOtherDataDir reports whether dir is another data directory whose entry with the given name leads to the folder.
 func (s *logLocator) isLinkedFromOtherDataDir(dir, folder, name string) bool {
-	return dir != "" && !zkfiles.SameDirectory(dir, s.Data) && !isNew(dir) && zkfiles.SameDirectory(filepath.Join(dir, name), folder)
+	return dir != "" && !zkfiles.SameDirectory(dir, s.Data) && !lacksIdentityFile(dir) && zkfiles.SameDirectory(filepath.Join(dir, name), folder)
 }
 
 func (s *logLocator) isUsedByAnother(log string) bool {
-	return isLocked(filepath.Join(filepath.Dir(log), "lock")) || s.otherOwner(log, "log") != ""
+	return isLocked(filepath.Join(filepath.Dir(log), "lock")) || s.otherDataDirOwning(log, "log") != ""
 }
 
-// checkOwner enforces that a linked log belongs to the data directory that used it last
+// checkLogOwnership enforces that a linked log belongs to the data directory that used it last
 // (rule 2 of the package comment). There is one exception: an up-to-date copy of that directory may take the log over
 // if its settings name the log, because that is how operators move dataDir alone.
-func (s *logLocator) checkOwner(log string) error {
+func (s *logLocator) checkLogOwnership(log string) error {
 	stamp := dirowner.Read(log)
-	owner := s.otherOwner(log, "log")
+	owner := s.otherDataDirOwning(log, "log")
 	isNamed := s.LogDir != "" && s.isAtConfiguredPath(log) && !isPathWithin(s.LogDir, s.link)
 	// Reading the log is slow, so do it only if the stamps suggest that another directory has added records.
 	isSuspect := stamp.Start > s.stamp.Start || stamp.Start == 0 && !isNamed
@@ -69,18 +69,18 @@ func (s *logLocator) checkOwner(log string) error {
 	return nil
 }
 
-// checkSnapshots enforces that a linked folder of snapshots belongs to the data directory that used it last. Only an
+// checkSnapshotLink enforces that a linked folder of snapshots belongs to the data directory that used it last. Only an
 // operator creates such a link.
-func (s *logLocator) checkSnapshots() error {
+func (s *logLocator) checkSnapshotLink() error {
 	link := filepath.Join(s.Data, "snap")
 	target := linkTarget(link)
 	if target == "" {
 		return nil
 	}
-	if !mayExist(link) {
+	if !existsOrIsForbidden(link) {
 		return fmt.Errorf("%s, which has this server's snapshots, is missing: mount its volume, or correct the link %s", target, link)
 	}
-	if owner := s.otherOwner(target, "snap"); owner != "" {
+	if owner := s.otherDataDirOwning(target, "snap"); owner != "" {
 		return s.sharedFolderError(owner, "snap")
 	}
 	return nil

@@ -17,15 +17,17 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/zkfiles"
 )
 
-// mayExist reports whether a path exists, following links. A path that this user may not access counts as existing, so
+// existsOrIsForbidden reports whether a path exists, following links. A path that this user may not access counts as existing, so
 // that the node reports the missing permission.
-func mayExist(name string) bool {
+func existsOrIsForbidden(name string) bool {
 	_, err := os.Stat(name)
 	return err == nil || errors.Is(err, fs.ErrPermission)
 }
 
-// isNew reports whether no server has used a data directory.
-func isNew(data string) bool { return !mayExist(filepath.Join(data, datadir.IdentityFile)) }
+// lacksIdentityFile reports whether no server has used a data directory.
+func lacksIdentityFile(data string) bool {
+	return !existsOrIsForbidden(filepath.Join(data, datadir.IdentityFile))
+}
 
 func isLocked(file string) bool { return vfs.OS{}.IsLocked(file) }
 

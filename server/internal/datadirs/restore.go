@@ -16,10 +16,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
-// CheckEmpty returns an error if the directories have data of zabkeeper or ZooKeeper, in which case a restore must not
-// write into them. The files of an interrupted restore do not count as data. CheckEmpty only reads.
-func CheckEmpty(settings Settings) error {
-	found, err := newLogLocator(settings).findData()
+// CheckHasNoServerData returns an error if the directories have data of zabkeeper or ZooKeeper, in which case a restore must not
+// write into them. The files of an interrupted restore do not count as data. CheckHasNoServerData only reads.
+func CheckHasNoServerData(settings Settings) error {
+	found, err := newLogLocator(settings).findExistingData()
 	if err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
@@ -27,7 +27,7 @@ func CheckEmpty(settings Settings) error {
 		return nil
 	}
 	unmark := ""
-	if mark := filepath.Join(settings.Data, datadir.RestoringDir); mayExist(mark) {
+	if mark := filepath.Join(settings.Data, datadir.RestoringDir); existsOrIsForbidden(mark) {
 		unmark = " To continue with it, delete the folder " + mark + ", which keeps this server from starting."
 	}
 	return fmt.Errorf("nothing was restored, because there is data in %s. It may have later writes than the source, "+
@@ -35,8 +35,8 @@ func CheckEmpty(settings Settings) error {
 		found, remedy.Quote(settings.Data), unmark, remedy.Procedure)
 }
 
-// findData returns a place that has data, or "".
-func (s *logLocator) findData() (string, error) {
+// findExistingData returns a place that has data, or "".
+func (s *logLocator) findExistingData() (string, error) {
 	zooKeepers, err := replace.DataDirs{Data: s.Data, Logs: s.LogDir}.Folders()
 	if err != nil {
 		return "", err
@@ -54,7 +54,7 @@ func (s *logLocator) findData() (string, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
-	isMarked := mayExist(filepath.Join(s.Data, datadir.RestoringDir))
+	isMarked := existsOrIsForbidden(filepath.Join(s.Data, datadir.RestoringDir))
 	for _, e := range entries {
 		kind := kindOf(e.Name())
 		isData := kind == serversData || kind == restoredData && !isMarked
@@ -83,7 +83,7 @@ func dataAndLinkedDirs(data string) []string {
 
 // ForeignFiles returns the names in the data directory that belong to other programs, or to the operator's settings.
 func ForeignFiles(settings Settings) (names []string) {
-	entries, _ := os.ReadDir(settings.Data) // CheckEmpty reports why it cannot be read
+	entries, _ := os.ReadDir(settings.Data) // CheckHasNoServerData reports why it cannot be read
 	for _, e := range entries {
 		if isForeign(settings, e) {
 			names = append(names, e.Name())

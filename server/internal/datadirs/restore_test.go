@@ -44,7 +44,7 @@ func TestWhatCountsAsData(t *testing.T) {
 	} {
 		data := t.TempDir()
 		createFiles(t, data, strings.Fields(files)...)
-		err := CheckEmpty(Settings{Data: data})
+		err := CheckHasNoServerData(Settings{Data: data})
 		require.Equal(t, isData, err != nil, "%s: %v", files, err)
 	}
 }
@@ -53,9 +53,9 @@ func TestWhatCountsAsData(t *testing.T) {
 func TestRefusalNamesTheMark(t *testing.T) {
 	data := t.TempDir()
 	createFiles(t, data, "starts/1.a")
-	require.NotContains(t, CheckEmpty(Settings{Data: data}).Error(), "delete")
+	require.NotContains(t, CheckHasNoServerData(Settings{Data: data}).Error(), "delete")
 	createFiles(t, data, "restoring/lock")
-	require.ErrorContains(t, CheckEmpty(Settings{Data: data}), "delete the folder "+filepath.Join(data, "restoring"))
+	require.ErrorContains(t, CheckHasNoServerData(Settings{Data: data}), "delete the folder "+filepath.Join(data, "restoring"))
 }
 
 func TestForeignFiles(t *testing.T) {

@@ -89,7 +89,7 @@ var (
 
 // verdict tries a start. It also returns the first command that the server prints.
 func (m *machine) verdict() (verdict, command string) {
-	_, predicted := FindDryRun(m.settings)
+	_, predicted := LocateAndVerifyLog(m.settings)
 	err := m.open()
 	var message string
 	if err != nil {

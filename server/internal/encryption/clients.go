@@ -12,10 +12,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
-// ClientOptions returns the certificates with which a server can connect to the client ports of its cluster, or nil if it
+// ClientPortTLSOptions returns the certificates with which a server can connect to the client ports of its cluster, or nil if it
 // needs none. It decides by the server's own settings, because all servers of a cluster should have the same rules for
 // clients.
-func ClientOptions(c *config.Config) (*certificates.Options, error) {
+func ClientPortTLSOptions(c *config.Config) (*certificates.Options, error) {
 	if !c.TLS.DemandedOfOthers() {
 		return nil, nil
 	}
@@ -38,7 +38,7 @@ func ClientOptions(c *config.Config) (*certificates.Options, error) {
 
 // ClientDialer returns how a server connects to the client ports of its cluster; nil means client.DefaultDialer.
 func ClientDialer(c *config.Config) (client.Dialer, error) {
-	o, err := ClientOptions(c)
+	o, err := ClientPortTLSOptions(c)
 	if o == nil {
 		return nil, err
 	}

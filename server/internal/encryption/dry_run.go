@@ -33,7 +33,7 @@ func TryHandshakes(ctx context.Context, c *config.Config, t *config.Table, host 
 		if err != nil {
 			continue
 		}
-		warnings = withUnusableAuthorities(warnings, certs)
+		warnings = addUnusableCAWarnings(warnings, certs)
 		if err := certs.RehearseWithClient(ctx); err != nil {
 			mistakes = append(mistakes, config.Problem{Value: "TLS for clients", What: err.Error()})
 		}
@@ -46,7 +46,7 @@ func TryHandshakes(ctx context.Context, c *config.Config, t *config.Table, host 
 	if err != nil {
 		return mistakes, warnings
 	}
-	warnings = withUnusableAuthorities(warnings, certs)
+	warnings = addUnusableCAWarnings(warnings, certs)
 	if err = certs.Rehearse(ctx, host); err == nil {
 		return mistakes, warnings
 	}
@@ -80,9 +80,9 @@ func HandshakeWarnings(c *config.Config, t *config.Table, host string) (texts []
 	return texts
 }
 
-// withUnusableAuthorities adds a warning for each unusable CA certificate in certs. It adds no warning twice, although
+// addUnusableCAWarnings adds a warning for each unusable CA certificate in certs. It adds no warning twice, although
 // several ports may share a trust store.
-func withUnusableAuthorities(warnings config.Problems, certs *certificates.Manager) config.Problems {
+func addUnusableCAWarnings(warnings config.Problems, certs *certificates.Manager) config.Problems {
 	for _, what := range certs.UnusableAuthorities() {
 		if !slices.ContainsFunc(warnings, func(w config.Problem) bool { return w.What == what }) {
 			warnings = append(warnings, config.Problem{What: what, Fix: "replace it, or remove it if no client needs it"})

@@ -106,9 +106,9 @@ func clientTLSModeForDirectory(t *config.TLS) string {
 	return "want"
 }
 
-// Prepare adapts the settings from the file to --tls, and warns about the settings that --tls makes ineffective.
+// ReconcileSettings adapts the settings from the file to --tls, and warns about the settings that --tls makes ineffective.
 // Call it once, before ApplyTo overwrites them.
-func (f Flag) Prepare(c *config.Config) config.Problems {
+func (f Flag) ReconcileSettings(c *config.Config) config.Problems {
 	if f.Path == "" {
 		return nil
 	}

@@ -35,12 +35,12 @@ type Keys struct {
 	skipped func(error)
 }
 
-// Apply sets up TLS for clients, metrics and between servers.
-func (k *Keys) Apply(o *node.Options, t *config.Table) error {
+// ConfigureNodeTLS sets up TLS for clients, metrics and between servers.
+func (k *Keys) ConfigureNodeTLS(o *node.Options, t *config.Table) error {
 	c := k.Config
 	o.Certificates = k.expiries
 	if c.TLS.Enabled() {
-		certs, err := k.clientPortCertificates(k.checkClientHosts)
+		certs, err := k.clientPortCertificates(k.setClientHostVerifier)
 		if err != nil {
 			return fmt.Errorf("TLS for clients: %w", err)
 		}
@@ -48,7 +48,7 @@ func (k *Keys) Apply(o *node.Options, t *config.Table) error {
 		o.TLS.RequiredRemotely = c.TLS.RequiredRemotely
 	}
 	var err error
-	if o.HTTPS, err = k.HTTPS(&c.HTTPTLS); err != nil {
+	if o.HTTPS, err = k.LoadHTTPS(&c.HTTPTLS); err != nil {
 		return err
 	}
 	s := &c.ServerTLS
@@ -84,8 +84,8 @@ func (k *Keys) warnOfPlainPorts(t *config.Table) {
 	}
 }
 
-// HTTPS opens the certificates of a port for HTTPS. The result is empty if the port has no address.
-func (k *Keys) HTTPS(h *config.HTTPS) (node.HTTPS, error) {
+// LoadHTTPS opens the certificates of a port for LoadHTTPS. The result is empty if the port has no address.
+func (k *Keys) LoadHTTPS(h *config.HTTPS) (node.HTTPS, error) {
 	if h.Address == "" {
 		return node.HTTPS{}, nil
 	}
@@ -120,8 +120,8 @@ func (k *Keys) certificatesForClients(c, dialing *config.Certificates, changes .
 	})
 }
 
-// checkClientHosts applies ZooKeeper's ssl.clientHostnameVerification.
-func (k *Keys) checkClientHosts(o *certificates.Options) {
+// setClientHostVerifier applies ZooKeeper's ssl.clientHostnameVerification.
+func (k *Keys) setClientHostVerifier(o *certificates.Options) {
 	if !k.Config.TLS.CheckHosts {
 		return
 	}
@@ -137,7 +137,7 @@ func (k *Keys) checkClientHosts(o *certificates.Options) {
 
 func (k *Keys) certificatesForPeers(s *config.ServerTLS, t *config.Table) (*certificates.Manager, error) {
 	if s.SecretFile != "" {
-		return certificates.FromSecret(s.SecretFile, logReload(s.SecretFile, k.Log))
+		return certificates.FromSecret(s.SecretFile, certReloadLogger(s.SecretFile, k.Log))
 	}
 	servers := serverNames{c: k.Config, table: t, node: k.Node}
 	var dialing *config.Certificates
@@ -185,7 +185,7 @@ func (k *Keys) options(c *config.Certificates, change func(*certificates.Options
 		ClientAuth:      c.ClientAuth(),
 		VersionMin:      c.Version(),
 		Ciphers:         c.CipherSuites(),
-		Changed:         logReload(c.Certificate, k.Log),
+		Changed:         certReloadLogger(c.Certificate, k.Log),
 		Skipped:         k.warnSkipped,
 	}
 	change(&o)
@@ -226,11 +226,11 @@ func (k *Keys) expiries() (all []certificates.Expiry) {
 	return all
 }
 
-// expiryEvery is how often WarnOfExpiry repeats its warnings.
+// expiryEvery is how often WarnOfExpiryDaily repeats its warnings.
 const expiryEvery = 24 * time.Hour
 
-// WarnOfExpiry logs periodically which certificates must be renewed, until the given channel is closed.
-func WarnOfExpiry(all func() []certificates.Expiry, done <-chan struct{}, log zerolog.Logger) {
+// WarnOfExpiryDaily logs periodically which certificates must be renewed, until the given channel is closed.
+func WarnOfExpiryDaily(all func() []certificates.Expiry, done <-chan struct{}, log zerolog.Logger) {
 	for again := true; again; again = wait.For(expiryEvery, done) {
 		for _, expiry := range all() {
 			if expiry.Due {
@@ -240,8 +240,8 @@ func WarnOfExpiry(all func() []certificates.Expiry, done <-chan struct{}, log ze
 	}
 }
 
-// logReload returns a function that logs whether replaced files are in use.
-func logReload(file string, log zerolog.Logger) func(error) {
+// certReloadLogger returns a function that logs whether replaced files are in use.
+func certReloadLogger(file string, log zerolog.Logger) func(error) {
 	return func(err error) {
 		if err != nil {
 			log.Error().Err(err).Msg("cannot use the changed certificates; the old ones stay in use")

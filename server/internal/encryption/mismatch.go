@@ -65,9 +65,9 @@ const (
 	hangUpTimeout  = time.Second
 )
 
-// WarnOfMismatch logs a warning if a joining server finds no leader because only one side uses TLS. Members
+// WarnIfTLSMismatchBlocksJoin logs a warning if a joining server finds no leader because only one side uses TLS. Members
 // need no such check, because they dial each other, and one of the two sides notices the mismatch.
-func WarnOfMismatch(o *node.Options, n *node.Node, log zerolog.Logger) {
+func WarnIfTLSMismatchBlocksJoin(o *node.Options, n *node.Node, log zerolog.Logger) {
 	if !wait.For(remote.ElectionTimeout, n.Done()) || n.AdmittedByLeader() {
 		return
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 )
 
-// LoadOwnDialer returns a dialer for client ports that presents the server's own certificate (mTLS).
-func LoadOwnDialer(c *config.Config) (client.Dialer, error) {
+// LoadOwnCertDialer returns a dialer for client ports that presents the server's own certificate (mTLS).
+func LoadOwnCertDialer(c *config.Config) (client.Dialer, error) {
 	certs, err := (&Keys{Config: c, Log: zerolog.Nop()}).loadCertificates(c.TLS.Dialing(), nil, func(*certificates.Options) {})
 	if err != nil {
 		return nil, err
@@ -20,21 +20,21 @@ func LoadOwnDialer(c *config.Config) (client.Dialer, error) {
 	return certs.Dial, nil
 }
 
-// OwnDialer is like LoadOwnDialer, but returns nil if the server has no usable certificate.
-func OwnDialer(c *config.Config) client.Dialer {
+// OwnCertDialerOrNil is like LoadOwnCertDialer, but returns nil if the server has no usable certificate.
+func OwnCertDialerOrNil(c *config.Config) client.Dialer {
 	if !c.TLS.Enabled() {
 		return nil
 	}
-	dial, _ := LoadOwnDialer(c) // the server reports the error when it opens its ports
+	dial, _ := LoadOwnCertDialer(c) // the server reports the error when it opens its ports
 	return dial
 }
 
-// WithOwnCertificate makes a joining server present its own certificate at the cluster's client ports, if those ports
+// WithOwnCertIfRequired makes a joining server present its own certificate at the cluster's client ports, if those ports
 // require TLS or a login.
 //
 // If no server answers, it returns the error of the last handshake. The returned cluster is usable even then.
-func WithOwnCertificate(ctx context.Context, c *config.Config, cluster remote.Cluster) (_ remote.Cluster, err error) {
-	dial := OwnDialer(c)
+func WithOwnCertIfRequired(ctx context.Context, c *config.Config, cluster remote.Cluster) (_ remote.Cluster, err error) {
+	dial := OwnCertDialerOrNil(c)
 	if dial == nil {
 		return cluster, nil
 	}

@@ -46,7 +46,7 @@ var errOtherCluster = errors.New("the data of another cluster")
 // RequestAssignment returns the place of a server that joins for the first time. It leaves the server's ports open
 // in 'held', also if it returns an error.
 func RequestAssignment(ctx context.Context, contact *Seed, r Request, held *Ports) (Assignment, error) {
-	own, token, err := r.chooseRow(ctx, contact.Cluster, contact.Self)
+	own, token, err := r.chooseRowAndToken(ctx, contact.Cluster, contact.Self)
 	if err != nil {
 		return Assignment{}, err
 	}
@@ -58,8 +58,8 @@ func RequestAssignment(ctx context.Context, contact *Seed, r Request, held *Port
 	return Assignment{Own: own, Members: contact.Self.Ensemble(), Token: token}, nil
 }
 
-// chooseRow returns the row of a server that joins for the first time, and its token, which may be "".
-func (r Request) chooseRow(ctx context.Context, cluster remote.Cluster, contact *remote.Self) (config.Row, string, error) {
+// chooseRowAndToken returns the row of a server that joins for the first time, and its token, which may be "".
+func (r Request) chooseRowAndToken(ctx context.Context, cluster remote.Cluster, contact *remote.Self) (config.Row, string, error) {
 	owner, err := serverIDOfDataDir(r.Data, contact)
 	if err != nil {
 		return config.Row{}, "", err
@@ -82,7 +82,7 @@ func (r Request) chooseRow(ctx context.Context, cluster remote.Cluster, contact 
 			return own, "", checkNotRunning(ctx, cluster, &member, contact)
 		}
 	}
-	token, reserved, err := r.Token.ForFirstJoin(ctx, cluster)
+	token, reserved, err := r.Token.ReadOrSelfInvite(ctx, cluster)
 	if err != nil {
 		return own, "", err
 	}
@@ -127,7 +127,7 @@ func checkAddressIsFree(own *config.Row, contact *remote.Self) error {
 
 // checkNotRunning returns an error if the member that a server wants to replace is still running.
 func checkNotRunning(ctx context.Context, cluster remote.Cluster, member *wire.EnsembleServer, contact *remote.Self) error {
-	leader := leaderOf(ctx, cluster, contact)
+	leader := leaderStatusOrContact(ctx, cluster, contact)
 	follows := slices.ContainsFunc(leader.Followers, func(f wire.FollowerStatus) bool {
 		return f.Number == member.Number && f.UpToDate
 	})
@@ -138,9 +138,9 @@ func checkNotRunning(ctx context.Context, cluster remote.Cluster, member *wire.E
 	return nil
 }
 
-// leaderOf returns the status of the contacted server's leader. If that leader cannot be asked, it returns the
+// leaderStatusOrContact returns the status of the contacted server's leader. If that leader cannot be asked, it returns the
 // contacted server's own status.
-func leaderOf(ctx context.Context, cluster remote.Cluster, contact *remote.Self) *remote.Self {
+func leaderStatusOrContact(ctx context.Context, cluster remote.Cluster, contact *remote.Self) *remote.Self {
 	if contact.Leader == contact.Number {
 		return contact
 	}
@@ -153,7 +153,7 @@ func nextFreeServerID(ctx context.Context, cluster remote.Cluster, contact *remo
 	for _, s := range contact.ServerStatus.Ensemble() {
 		highest = max(highest, s.Number)
 	}
-	for _, f := range leaderOf(ctx, cluster, contact).Followers {
+	for _, f := range leaderStatusOrContact(ctx, cluster, contact).Followers {
 		if f.Number < replica.FirstTransientID {
 			highest = max(highest, f.Number)
 		}
@@ -167,7 +167,7 @@ func nextFreeServerID(ctx context.Context, cluster remote.Cluster, contact *remo
 func (r Request) chooseAddress(ctx context.Context, contact *remote.Self, own *config.Row) (err error) {
 	own.Host = r.Host
 	if own.Host == "" {
-		if own.Host, err = LocalHost(ctx, contact); err != nil {
+		if own.Host, err = OutboundIP(ctx, contact); err != nil {
 			return err
 		}
 	}
@@ -187,8 +187,8 @@ func (r Request) chooseAddress(ctx context.Context, contact *remote.Self, own *c
 	return err
 }
 
-// LocalHost returns the address from which this machine reaches a server.
-func LocalHost(ctx context.Context, server *remote.Self) (string, error) {
+// OutboundIP returns the address from which this machine reaches a server.
+func OutboundIP(ctx context.Context, server *remote.Self) (string, error) {
 	conn, err := resolver.DialWithin(ctx, remote.AskTime, server.Address)
 	if err != nil {
 		return "", err

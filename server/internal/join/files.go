@@ -23,19 +23,19 @@ type Files struct{ Data string }
 // Store writes what later starts need of a place.
 func (f Files) Store(p Assignment) error {
 	if p.Token != "" {
-		if err := tokenFile.write(f.Data, []byte(p.Token)); err != nil {
+		if err := tokenFile.writeBothCopies(f.Data, []byte(p.Token)); err != nil {
 			return err
 		}
 	}
-	return tableFile.write(f.Data, p.TableText())
+	return tableFile.writeBothCopies(f.Data, p.TableText())
 }
 
-// Table returns the stored node table, or nil if there is none. Its first line is the server's own.
-func (f Files) Table() (*config.Table, error) {
+// ReadStoredTable returns the stored node table, or nil if there is none. Its first line is the server's own.
+func (f Files) ReadStoredTable() (*config.Table, error) {
 	if f.Data == "" {
 		return nil, nil
 	}
-	t, err := config.LoadTable(tableFile.find(f.Data))
+	t, err := config.LoadTable(tableFile.pathToRead(f.Data))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -45,8 +45,8 @@ func (f Files) Table() (*config.Table, error) {
 	return t, err
 }
 
-// Token returns the stored token. If there is none, the error is fs.ErrNotExist.
-func (f Files) Token() (string, error) { return readToken(tokenFile.find(f.Data)) }
+// ReadStoredToken returns the stored token. If there is none, the error is fs.ErrNotExist.
+func (f Files) ReadStoredToken() (string, error) { return readToken(tokenFile.pathToRead(f.Data)) }
 
 // DescribeTablePaths names both copies of the table, for the advice to delete them.
 func (f Files) DescribeTablePaths() string {
@@ -70,9 +70,9 @@ func (f Files) HasTableOutsideDataDir() bool {
 	return err == nil && strings.HasSuffix(string(text), storedTableNote)
 }
 
-// RememberMembers writes the members to the file TablePathOutsideDataDir if the server is one of several, and
+// UpdateMembersFile writes the members to the file TablePathOutsideDataDir if the server is one of several, and
 // removes the file if it is not. An empty list means that the members are unknown.
-func (f Files) RememberMembers(id uint32, members []wire.EnsembleServer) error {
+func (f Files) UpdateMembersFile(id uint32, members []wire.EnsembleServer) error {
 	file := f.TablePathOutsideDataDir()
 	own := slices.IndexFunc(members, func(m wire.EnsembleServer) bool { return m.Number == id })
 	if own >= 0 && len(members) > 1 {
@@ -130,15 +130,15 @@ func (j storedFile) pathNextToDataDir(data string) string {
 	return j.pathInDataDir(dir)
 }
 
-// find returns the name of the copy to read.
-func (j storedFile) find(data string) string {
+// pathToRead returns the name of the copy to read.
+func (j storedFile) pathToRead(data string) string {
 	if _, err := os.Stat(j.pathNextToDataDir(data)); err == nil {
 		return j.pathNextToDataDir(data)
 	}
 	return j.pathInDataDir(data)
 }
 
-func (j storedFile) write(data string, text []byte) error {
+func (j storedFile) writeBothCopies(data string, text []byte) error {
 	if err := datadirs.EnsureParent(data); err != nil {
 		return err
 	}

@@ -100,8 +100,8 @@ func checkFollowable(ctx context.Context, contact *remote.Self) error {
 	return conn.Close()
 }
 
-// MatchesDataDir reports whether a data directory is unused, or has the data of the contact's cluster.
-func (c *Seed) MatchesDataDir(data string) bool {
+// CanUseDataDir reports whether a data directory is unused, or has the data of the contact's cluster.
+func (c *Seed) CanUseDataDir(data string) bool {
 	_, err := serverIDOfDataDir(data, c.Self)
 	return err == nil
 }

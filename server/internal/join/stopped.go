@@ -55,22 +55,22 @@ type Choice struct {
 
 // Choose asks the cluster which of the servers belongs to it. It may open a port of that server in 'held'.
 func (s *StoppedServers) Choose(ctx context.Context, contact *Seed, held *Ports) (Choice, error) {
-	servers := membersOfCluster(s.servers, contact.Self)
+	servers := candidatesForCluster(s.servers, contact.Self)
 	if len(servers) > 0 && !slices.ContainsFunc(contact.Self.Ensemble(), servers[0].isMember) {
-		return s.request.chooseGuest(ctx, contact, servers, held), nil
+		return s.request.chooseStoppedNonMember(ctx, contact, servers, held), nil
 	}
-	return chooseOnly(servers)
+	return chooseIfUnambiguous(servers)
 }
 
 // ChooseWithoutCluster is Choose for addresses at which no server answers. The whole cluster may be
 // down, or the addresses are those of another one.
 func (s *StoppedServers) ChooseWithoutCluster(addresses []string) (Choice, error) {
-	return chooseOnly(slices.DeleteFunc(slices.Clone(s.servers), func(j stoppedServer) bool {
+	return chooseIfUnambiguous(slices.DeleteFunc(slices.Clone(s.servers), func(j stoppedServer) bool {
 		return !j.hasData() || !slices.ContainsFunc(addresses, j.hasPeerAt)
 	}))
 }
 
-func chooseOnly(servers []stoppedServer) (Choice, error) {
+func chooseIfUnambiguous(servers []stoppedServer) (Choice, error) {
 	switch len(servers) {
 	case 0:
 		return Choice{}, nil
@@ -81,10 +81,10 @@ func chooseOnly(servers []stoppedServer) (Choice, error) {
 		"Name this server's directory with --data, or an empty one for a new server", listDirectories(servers))
 }
 
-// chooseGuest chooses among servers that are not members. No quorum depends on them, so if the choice is unclear, the
+// chooseStoppedNonMember chooses among servers that are not members. No quorum depends on them, so if the choice is unclear, the
 // server joins as a new one.
-func (r Request) chooseGuest(ctx context.Context, contact *Seed, guests []stoppedServer, held *Ports) (c Choice) {
-	leader := leaderOf(ctx, contact.Cluster, contact.Self)
+func (r Request) chooseStoppedNonMember(ctx context.Context, contact *Seed, guests []stoppedServer, held *Ports) (c Choice) {
+	leader := leaderStatusOrContact(ctx, contact.Cluster, contact.Self)
 	var displaced, rest []stoppedServer
 	for _, guest := range guests {
 		if r.isIDReassigned(ctx, contact.Cluster, leader, guest) {
@@ -129,7 +129,7 @@ func (r Request) stoppedServers() (all []stoppedServer) {
 		}
 		seen[name] = true
 		server := stoppedServer{dir: filepath.Join(home, name)}
-		if t, err := config.LoadTable(tableFile.find(server.dir)); err == nil {
+		if t, err := config.LoadTable(tableFile.pathToRead(server.dir)); err == nil {
 			server.row = t.Row(uint32(id))
 			for _, row := range t.Rows {
 				server.others = append(server.others, row.Server().ClientAddress())
@@ -143,10 +143,10 @@ func (r Request) stoppedServers() (all []stoppedServer) {
 	return all
 }
 
-// membersOfCluster returns the stopped servers that are members of the contacted server's cluster. If none is a member, it
+// candidatesForCluster returns the stopped servers that are members of the contacted server's cluster. If none is a member, it
 // returns those that are guests of that cluster. A guest may have left a directory behind at each restart,
 // so of several guests with the same address, only the newest counts.
-func membersOfCluster(stopped []stoppedServer, contact *remote.Self) []stoppedServer {
+func candidatesForCluster(stopped []stoppedServer, contact *remote.Self) []stoppedServer {
 	var members, guests []stoppedServer
 	for _, j := range stopped {
 		// Skip only the directories of other clusters. A damaged directory stays a candidate, so that the server

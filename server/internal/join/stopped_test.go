@@ -26,9 +26,9 @@ func TestWhichStoppedServerReturns(t *testing.T) {
 	}
 	stopped := FindStopped(Request{}).servers
 	contact := new(remote.Self)
-	require.Equal(t, stopped[1:], membersOfCluster(stopped, contact), "of two guests with one address")
+	require.Equal(t, stopped[1:], candidatesForCluster(stopped, contact), "of two guests with one address")
 	contact.Members = []string{stopped[0].row.Server().Line()}
-	require.Equal(t, stopped[:1], membersOfCluster(stopped, contact), "of a member and a guest")
+	require.Equal(t, stopped[:1], candidatesForCluster(stopped, contact), "of a member and a guest")
 
 	choice, err := FindStopped(Request{ID: 2}).ChooseWithoutCluster([]string{"a:3"})
 	require.NoError(t, err)

@@ -26,8 +26,8 @@ func (r Request) isIDReassigned(ctx context.Context, cluster remote.Cluster, lea
 	// Nothing shows that another server runs with the number. If a stopped member has the number, but a different
 	// address, it may be this same server after a change of its server line. So the tokens decide. A member needs no
 	// new invitation, so an operator who gives a token other than the stored one means to start a new server.
-	given := invitationOf(r.Token.Read())
-	stored := invitationOf(Files{j.dir}.Token())
+	given := invitationPathOfToken(r.Token.Read())
+	stored := invitationPathOfToken(Files{j.dir}.ReadStoredToken())
 	if given == "" || given == stored {
 		return false
 	}
@@ -56,9 +56,9 @@ func serverWithID(number uint32, leader *remote.Self) (holder *wire.EnsembleServ
 	return &servers[i], runs
 }
 
-// invitationOf returns the path of a token's invitation, or "" if the text is not a valid token or could not be read.
+// invitationPathOfToken returns the path of a token's invitation, or "" if the text is not a valid token or could not be read.
 // If the start needs the token, a later step reports the error.
-func invitationOf(text string, readErr error) string {
+func invitationPathOfToken(text string, readErr error) string {
 	token, err := replica.ParseToken(text)
 	if readErr != nil || err != nil {
 		return ""

@@ -17,7 +17,7 @@ func TestWhoHasLostItsNumber(t *testing.T) {
 	t.Setenv(TokenVariable, "")
 	cluster := clusterAt{embedded.Start(t)}
 	invite := func() string {
-		token, err := Invite(t.Context(), cluster, time.Hour)
+		token, err := CreateToken(t.Context(), cluster, time.Hour)
 		require.NoError(t, err)
 		return token.String()
 	}
@@ -42,7 +42,7 @@ func TestWhoHasLostItsNumber(t *testing.T) {
 		{"its new reservation", nil, nil, forThree, forTwo, false},
 	} {
 		stopped := stoppedServer{dir: filepath.Join(t.TempDir(), "data"), row: &row}
-		require.NoError(t, tokenFile.write(stopped.dir, []byte(test.stored)))
+		require.NoError(t, tokenFile.writeBothCopies(stopped.dir, []byte(test.stored)))
 		leader := &remote.Self{Number: 1, Members: test.members, Followers: test.followers}
 		require.Equal(t, test.want, Request{Token: GivenToken{Text: test.given}}.isIDReassigned(t.Context(), cluster, leader, stopped), test.name)
 	}

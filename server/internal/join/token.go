@@ -20,9 +20,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Invite creates a token, and its invitation in the cluster. If a server fails just then, it tries again, because
+// CreateToken creates a token, and its invitation in the cluster. If a server fails just then, it tries again, because
 // a server that joined without a token would never be let in.
-func Invite(ctx context.Context, c remote.Cluster, valid time.Duration) (token replica.Token, err error) {
+func CreateToken(ctx context.Context, c remote.Cluster, valid time.Duration) (token replica.Token, err error) {
 	session, err := c.Connect(ctx, client.Options{Operator: true})
 	if err != nil {
 		return token, err
@@ -109,9 +109,9 @@ func readToken(file string) (string, error) {
 	return string(b), nil
 }
 
-// checkToken reports an invalid token early; the servers check it again. It returns the number that is reserved for
+// lookUpInvitation reports an invalid token early; the servers check it again. It returns the number that is reserved for
 // the server with the token, or 0.
-func checkToken(ctx context.Context, c remote.Cluster, token replica.Token) (number uint32, err error) {
+func lookUpInvitation(ctx context.Context, c remote.Cluster, token replica.Token) (number uint32, err error) {
 	session, err := c.Connect(ctx, client.Options{ReadOnly: true})
 	if err != nil {
 		return 0, nil //nolint:nilerr // clients may not be served at the moment
@@ -139,14 +139,14 @@ func (g GivenToken) Read() (string, error) {
 	return cmp.Or(g.Text, os.Getenv(TokenVariable)), nil
 }
 
-// ForFirstJoin returns the token of a server that joins for the first time, and the number that is reserved for it. If no
+// ReadOrSelfInvite returns the token of a server that joins for the first time, and the number that is reserved for it. If no
 // token was given, the server invites itself, which the cluster allows to operators. If that fails, the token is "".
-func (g GivenToken) ForFirstJoin(ctx context.Context, c remote.Cluster) (given string, number uint32, err error) {
+func (g GivenToken) ReadOrSelfInvite(ctx context.Context, c remote.Cluster) (given string, number uint32, err error) {
 	if given, err = g.Read(); err != nil {
 		return "", 0, err
 	}
 	if given == "" {
-		token, err := Invite(ctx, c, time.Hour)
+		token, err := CreateToken(ctx, c, time.Hour)
 		if err != nil {
 			return "", 0, nil //nolint:nilerr // a cluster that needs a token refuses the server with a message
 		}
@@ -154,7 +154,7 @@ func (g GivenToken) ForFirstJoin(ctx context.Context, c remote.Cluster) (given s
 	}
 	token, err := replica.ParseToken(given)
 	if err == nil {
-		number, err = checkToken(ctx, c, token)
+		number, err = lookUpInvitation(ctx, c, token)
 	}
 	return given, number, err
 }

@@ -25,9 +25,9 @@ func TestServersJoinAtOnce(t *testing.T) {
 	var all sync.WaitGroup
 	for i := range numbers {
 		all.Go(func() {
-			token, err := Invite(t.Context(), c, time.Minute)
+			token, err := CreateToken(t.Context(), c, time.Minute)
 			if err == nil {
-				numbers[i], err = checkToken(t.Context(), c, token)
+				numbers[i], err = lookUpInvitation(t.Context(), c, token)
 			}
 			assert.NoError(t, err)
 		})
@@ -65,7 +65,7 @@ func TestInviteDuringFailures(t *testing.T) {
 		return clienttest.Answer
 	})
 	c := clusterAt{address}
-	token, err := Invite(t.Context(), c, time.Minute)
+	token, err := CreateToken(t.Context(), c, time.Minute)
 	require.NoError(t, err)
 	if _, ok := s.Data(token.InvitationPath()); !ok {
 		t.Error("there is no invitation")

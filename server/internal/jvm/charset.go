@@ -37,8 +37,8 @@ func runtimeOf(dir string) runtime {
 
 var namesUTF8 = regexp.MustCompile(`(?i)\butf-?8\b`)
 
-// charset returns Process.Charset.
-func (r runtime) charset(environment map[string]string, commandLine []string) string {
+// nonUTF8Charset returns Process.Charset.
+func (r runtime) nonUTF8Charset(environment map[string]string, commandLine []string) string {
 	options := slices.Concat(strings.Fields(environment["JAVA_TOOL_OPTIONS"]), strings.Fields(environment["JDK_JAVA_OPTIONS"]),
 		commandLine, strings.Fields(environment["_JAVA_OPTIONS"]))
 	followsLocale := r.followsLocale

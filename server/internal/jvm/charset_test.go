@@ -30,6 +30,6 @@ func TestCharset(t *testing.T) {
 			name, value, _ := strings.Cut(variable, "=")
 			environment[name] = value
 		}
-		require.Equal(t, test.want, test.runtime.charset(environment, strings.Fields(test.options)), "%+v", test)
+		require.Equal(t, test.want, test.runtime.nonUTF8Charset(environment, strings.Fields(test.options)), "%+v", test)
 	}
 }

@@ -41,8 +41,8 @@ func FindZooKeeper(zoocfg string) *Process {
 		if class < 1 || filepath.Base(arguments[0]) != "java" || class+1 == len(arguments) {
 			continue
 		}
-		if file, err := statFor(dir, arguments[class+1]); err == nil && os.SameFile(file, wanted) {
-			return describe(proc, dir, arguments[1:class])
+		if file, err := statAsProcess(dir, arguments[class+1]); err == nil && os.SameFile(file, wanted) {
+			return inspectProcess(proc, dir, arguments[1:class])
 		}
 	}
 	return nil
@@ -53,9 +53,9 @@ func isServerClass(argument string) bool {
 		argument == "org.apache.zookeeper.server.ZooKeeperServerMain"
 }
 
-// statFor looks up a file as another process would, which matters if that process runs in a container. The argument
+// statAsProcess looks up a file as another process would, which matters if that process runs in a container. The argument
 // 'dir' is the process's directory in /proc.
-func statFor(dir, file string) (os.FileInfo, error) {
+func statAsProcess(dir, file string) (os.FileInfo, error) {
 	if !filepath.IsAbs(file) {
 		return os.Stat(dir + "/cwd/" + file)
 	}
@@ -66,8 +66,8 @@ func statFor(dir, file string) (os.FileInfo, error) {
 	return os.Stat(dir + "/root" + file)
 }
 
-// describe returns the process that has the given directory in /proc, or nil if it has ended.
-func describe(proc procfs.Proc, dir string, options []string) *Process {
+// inspectProcess returns the process that has the given directory in /proc, or nil if it has ended.
+func inspectProcess(proc procfs.Proc, dir string, options []string) *Process {
 	info, err := os.Stat(dir)
 	if err != nil {
 		return nil
@@ -85,7 +85,7 @@ func describe(proc procfs.Proc, dir string, options []string) *Process {
 			p.Options[name] = value
 		}
 	}
-	p.Charset = runtimeOf(dir).charset(environment, options)
+	p.Charset = runtimeOf(dir).nonUTF8Charset(environment, options)
 	// Append the command line's options to JDK_JAVA_OPTIONS. That keeps their precedence, because Java reads its
 	// command line right after this variable.
 	for _, option := range options {

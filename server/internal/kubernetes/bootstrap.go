@@ -26,9 +26,9 @@ func DataDirHasCluster(dir string) bool {
 	return bound || err != nil
 }
 
-// podsWithData returns how many pods may have data: the desired number of replicas, or the number of running pods if that is
+// maxPodCount returns how many pods may have data: the desired number of replicas, or the number of running pods if that is
 // higher.
-func (s *StatefulSet) podsWithData(ctx context.Context) (int, error) {
+func (s *StatefulSet) maxPodCount(ctx context.Context) (int, error) {
 	wanted, running, err := s.replicaCounts(ctx)
 	if err == nil && wanted == 0 {
 		err = errors.New("the StatefulSet has 0 replicas")
@@ -36,15 +36,15 @@ func (s *StatefulSet) podsWithData(ctx context.Context) (int, error) {
 	return max(wanted, running), err
 }
 
-// BootstrapTable returns the node table with which a server starts. If the data directory is empty, it waits until
+// TableWithAllPodsIfNew returns the node table with which a server starts. If the data directory is empty, it waits until
 // Kubernetes reports the number of pods, and adds a row for each pod that t lacks.
-func (s *StatefulSet) BootstrapTable(ctx context.Context, c *config.Config, t *config.Table) (*config.Table, error) {
+func (s *StatefulSet) TableWithAllPodsIfNew(ctx context.Context, c *config.Config, t *config.Table) (*config.Table, error) {
 	if s == nil || DataDirHasCluster(c.Data) {
 		return t, nil
 	}
 	var warnings loglimit.Limiter
 	for {
-		pods, err := s.podsWithData(ctx)
+		pods, err := s.maxPodCount(ctx)
 		if err == nil {
 			s.bootstrapPods = pods
 			return withPods(t, c.StatefulSet, pods), nil
@@ -81,16 +81,16 @@ func withPods(t *config.Table, set string, pods int) *config.Table {
 // podsMax is the number of rows that a node table can have.
 const podsMax = 1000
 
-// WatchReplicas returns a channel that is closed if the number of pods changes before the server belongs to a cluster.
+// WatchScalingBeforeBootstrap returns a channel that is closed if the number of pods changes before the server belongs to a cluster.
 // The server must then start again, because with its old node table it could wait for pods that no longer exist.
-func (s *StatefulSet) WatchReplicas(ended <-chan struct{}, dir string) <-chan struct{} {
+func (s *StatefulSet) WatchScalingBeforeBootstrap(ended <-chan struct{}, dir string) <-chan struct{} {
 	if s == nil || s.bootstrapPods == 0 {
 		return nil
 	}
 	changed := make(chan struct{})
 	go func() {
 		for wait.For(replicasEvery, ended) {
-			now, err := s.podsWithData(context.Background())
+			now, err := s.maxPodCount(context.Background())
 			if DataDirHasCluster(dir) {
 				return
 			}

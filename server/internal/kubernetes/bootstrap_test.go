@@ -30,7 +30,7 @@ func podOfOneReplica(t *testing.T, pod string, api http.HandlerFunc) (*StatefulS
 	err = errors.Join(err, os.WriteFile(s.tokenFile, nil, 0o600))
 	require.NoError(t, err)
 	c := config.Defaults()
-	c.ID, c.Data, c.StatefulSet = max(1, AddPod(table, "zk", []string{pod})), t.TempDir(), "zk"
+	c.ID, c.Data, c.StatefulSet = max(1, AddRowForNewPod(table, "zk", []string{pod})), t.TempDir(), "zk"
 	return s, c, table
 }
 
@@ -48,11 +48,11 @@ func TestOnlyEmptyPodsWaitForKubernetes(t *testing.T) {
 		s.log = zerolog.New(&log).Hook(zerolog.HookFunc(func(*zerolog.Event, zerolog.Level, string) { cancel() }))
 		dir, err := datadir.Open(vfs.OS{}, c.Data, datadir.Options{ServerID: 1}) // it has started before, but found no cluster
 		require.NoError(t, err)
-		if _, err := s.BootstrapTable(ctx, c, table); !errors.Is(err, context.Canceled) || !strings.Contains(log.String(), "waiting until Kubernetes") {
+		if _, err := s.TableWithAllPodsIfNew(ctx, c, table); !errors.Is(err, context.Canceled) || !strings.Contains(log.String(), "waiting until Kubernetes") {
 			t.Errorf("%s: an empty pod: %v; its log: %s", name, err, &log)
 		}
 		require.NoError(t, errors.Join(dir.BindCluster([16]byte{1}), dir.Close()))
-		if got, err := s.BootstrapTable(ctx, c, table); got != table || err != nil {
+		if got, err := s.TableWithAllPodsIfNew(ctx, c, table); got != table || err != nil {
 			t.Errorf("%s: a pod with data: %v", name, err)
 		}
 		cancel()
@@ -64,7 +64,7 @@ func TestEmptyPodNoticesFewerPods(t *testing.T) {
 	s, c, _ := podOfOneReplica(t, "zk-0", scaleOf(1, 1))
 	s.bootstrapPods = 3
 	select {
-	case <-s.WatchReplicas(t.Context().Done(), c.Data):
+	case <-s.WatchScalingBeforeBootstrap(t.Context().Done(), c.Data):
 	case <-time.After(time.Minute):
 		t.Error("it still waits for three pods")
 	}

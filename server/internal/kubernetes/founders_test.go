@@ -23,7 +23,7 @@ func TestEmptyPodFoundsWithAllPods(t *testing.T) {
 		{"zk-4", 3, 3, 3, true},
 	} {
 		s, c, table := podOfOneReplica(t, test.pod, scaleOf(test.wanted, test.running))
-		table, err := s.BootstrapTable(t.Context(), c, table)
+		table, err := s.TableWithAllPodsIfNew(t.Context(), c, table)
 		require.NoError(t, err)
 		o := nodeoptions.FromConfig(c, table, zerolog.Nop())
 		last := fmt.Sprintf("zk-%d.zk-servers:3888", test.founders-1)

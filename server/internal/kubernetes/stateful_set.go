@@ -140,22 +140,22 @@ func isPermanentAPIError(err error) bool {
 	return ok && (e.status == http.StatusUnauthorized || e.status == http.StatusForbidden || e.status == http.StatusNotFound)
 }
 
-// FollowReplicas keeps the cluster's members in line with the number and the names of the pods, until the server ends.
+// RunMemberReconciler keeps the cluster's members in line with the number and the names of the pods, until the server ends.
 // It does so only while this server is the leader. Every server also reads the token for backups.
-func (s *StatefulSet) FollowReplicas(n *node.Node, table *config.Table) {
+func (s *StatefulSet) RunMemberReconciler(n *node.Node, table *config.Table) {
 	if s == nil {
 		return
 	}
-	go s.shareBackupToken(n)
+	go s.pollBackupToken(n)
 	var warnings loglimit.Limiter
 	for wait.For(replicasEvery, n.Done()) {
-		if err := s.alignMembers(n, table); err != nil && warnings.Allow() {
+		if err := s.reconcileMembersIfLeader(n, table); err != nil && warnings.Allow() {
 			s.log.Warn().Err(err).Msg("the members do not follow the number of replicas at the moment; trying again")
 		}
 	}
 }
 
-func (s *StatefulSet) alignMembers(n *node.Node, table *config.Table) error {
+func (s *StatefulSet) reconcileMembersIfLeader(n *node.Node, table *config.Table) error {
 	ctx, cancel := context.WithTimeout(context.Background(), alignTimeout)
 	defer cancel()
 	self, err := client.Status(ctx, n.DialInternal, "this server")
@@ -168,7 +168,7 @@ func (s *StatefulSet) alignMembers(n *node.Node, table *config.Table) error {
 	}
 	n.AllowFutureMembers(podLines(table, s.name, replicas))
 	change := reconfigForReplicas(self, replicas)
-	change.Joining = append(change.Joining, renamedPods(self.Ensemble(), replicas, table, s.name)...)
+	change.Joining = append(change.Joining, linesForRenamedPods(self.Ensemble(), replicas, table, s.name)...)
 	if len(change.Joining)+len(change.Leaving) == 0 {
 		return nil
 	}
@@ -205,10 +205,10 @@ func reconfigForReplicas(self *wire.ServerStatus, replicas int) (change client.R
 	return change
 }
 
-// renamedPods returns new server lines for the members whose pods have different names now, as after their volumes were
+// linesForRenamedPods returns new server lines for the members whose pods have different names now, as after their volumes were
 // restored in another namespace. All lines change together, including those of pods that are down. If only one name
 // changed, the pods would dial the remaining old names.
-func renamedPods(members []wire.EnsembleServer, replicas int, table *config.Table, set string) (lines []string) {
+func linesForRenamedPods(members []wire.EnsembleServer, replicas int, table *config.Table, set string) (lines []string) {
 	last := &table.Rows[len(table.Rows)-1]
 	if PodRow(last, set, last.ID).Host != last.Host {
 		return nil // the table does not name pods
@@ -240,9 +240,9 @@ func rowOfPod(table *config.Table, set string, id uint32) config.Row {
 	return PodRow(&table.Rows[len(table.Rows)-1], set, id)
 }
 
-// AddPod adds the row of a pod that was created after the node table, and returns its server number. It returns 0 if
+// AddRowForNewPod adds the row of a pod that was created after the node table, and returns its server number. It returns 0 if
 // none of the hosts is such a pod of the StatefulSet. Pod 0 is server 1.
-func AddPod(t *config.Table, set string, hosts []string) uint32 {
+func AddRowForNewPod(t *config.Table, set string, hosts []string) uint32 {
 	last := t.Rows[len(t.Rows)-1]
 	for _, host := range hosts {
 		ordinal, ours := strings.CutPrefix(host, set+"-")

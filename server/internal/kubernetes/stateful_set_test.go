@@ -33,7 +33,7 @@ func TestPodWithoutARow(t *testing.T) {
 	for host, want := range map[string]string{"zk-4": "5 zk-4.zk-servers.default.svc 3888 2888 2181", "zk-1": "", "other-4": "", "zk-x": ""} {
 		table, err := config.ParseTable("nodes.txt", []byte("1 zk-0.zk-servers.default.svc 3888 2888 2181\n2 zk-1.zk-servers.default.svc 3888 2888 2181\n"))
 		require.NoError(t, err)
-		id, got := AddPod(table, "zk", []string{host, "10.0.0.7"}), ""
+		id, got := AddRowForNewPod(table, "zk", []string{host, "10.0.0.7"}), ""
 		if id != 0 {
 			got = (&config.Table{Rows: []config.Row{*table.Row(id)}}).Text()
 		}
@@ -55,6 +55,6 @@ func TestPodsFollowTheirNames(t *testing.T) {
 	require.Equal(t, []string{
 		"server.2=zk-1.new:2888:3888:participant;zk-1.new:2181",
 		"server.3=zk-2.new:2888:3888:observer;zk-2.new:2181",
-	}, renamedPods(members, 3, table, "zk"))
-	require.Empty(t, renamedPods(members, 3, table, "other"))
+	}, linesForRenamedPods(members, 3, table, "zk"))
+	require.Empty(t, linesForRenamedPods(members, 3, table, "other"))
 }

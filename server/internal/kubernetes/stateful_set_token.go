@@ -31,12 +31,12 @@ type tokenSecret struct {
 	} `json:"data"`
 }
 
-// shareBackupToken admits the backups that have the secret's token, until the server ends.
-func (s *StatefulSet) shareBackupToken(n *node.Node) {
+// pollBackupToken admits the backups that have the secret's token, until the server ends.
+func (s *StatefulSet) pollBackupToken(n *node.Node) {
 	var warnings loglimit.Limiter
 	for {
 		pause := backupTokenEvery
-		token, err := s.backupToken(context.Background())
+		token, err := s.getOrCreateBackupToken(context.Background())
 		switch {
 		case err == nil:
 			n.SetBackupToken(token)
@@ -54,8 +54,8 @@ func (s *StatefulSet) shareBackupToken(n *node.Node) {
 	}
 }
 
-// backupToken returns the token in the secret, and creates it if there is none.
-func (s *StatefulSet) backupToken(ctx context.Context) (token replica.Token, err error) {
+// getOrCreateBackupToken returns the token in the secret, and creates it if there is none.
+func (s *StatefulSet) getOrCreateBackupToken(ctx context.Context) (token replica.Token, err error) {
 	var secret tokenSecret
 	if err := s.request(ctx, http.MethodGet, s.secretURL, nil, &secret); err != nil {
 		return token, err

@@ -49,12 +49,12 @@ func TestServersAgreeOnTheBackupToken(t *testing.T) {
 	for i := range tokens {
 		servers.Go(func() {
 			var err error
-			tokens[i], err = set.backupToken(t.Context())
+			tokens[i], err = set.getOrCreateBackupToken(t.Context())
 			assert.NoError(t, err)
 		})
 	}
 	servers.Wait()
-	later, err := set.backupToken(t.Context())
+	later, err := set.getOrCreateBackupToken(t.Context())
 	require.NoError(t, err)
 	require.NotZero(t, later)
 	require.Equal(t, [2]replica.Token{later, later}, tokens)

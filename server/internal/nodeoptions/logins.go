@@ -56,8 +56,8 @@ func newKerberos(s *config.SASL) (*kerberos.Mechanism, error) {
 	})
 }
 
-// Realms returns what the settings say about the names of Kerberos principals.
-func Realms(s *config.SASL) realms.Settings {
+// KerberosNameSettings returns what the settings say about the names of Kerberos principals.
+func KerberosNameSettings(s *config.SASL) realms.Settings {
 	rules, _ := authtolocal.Parse(s.AuthToLocal) // loading the settings has already warned about invalid rules
 	settings := realms.Settings{
 		Mode:      realms.Mapped,

@@ -7,12 +7,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/monitor"
 )
 
-// Metrics serves the probes and metrics of the HTTP port.
-func (p *Proxy) Metrics() http.Handler { return p.monitor.Handler() }
+// MetricsHandler serves the probes and metrics of the HTTP port.
+func (p *Proxy) MetricsHandler() http.Handler { return p.monitor.MetricsAndHealthHandler() }
 
-// Admin serves the admin commands below a path. It does not serve the web page, which needs a running node.
-func (p *Proxy) Admin(path string) http.Handler {
-	commands := p.monitor.Commands(path, monitor.Trees{})
+// AdminHandler serves the admin commands below a path. It does not serve the web page, which needs a running node.
+func (p *Proxy) AdminHandler(path string) http.Handler {
+	commands := p.monitor.AdminCommandHandler(path, monitor.Trees{})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, path) {
 			http.Error(w, monitor.ErrStandIn.Error(), http.StatusServiceUnavailable)

@@ -22,7 +22,7 @@ func TestStandInAnswersOperators(t *testing.T) {
 	port.SetTreeSummary(replace.Summary{Last: 0x100000002, Znodes: 7})
 	leader := openUpstream("127.0.0.1:1")
 	leader.id = 2
-	admin := port.Admin("/commands")
+	admin := port.AdminHandler("/commands")
 	get := func(path string) string {
 		r := httptest.NewRecorder()
 		admin.ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))

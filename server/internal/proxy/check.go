@@ -10,11 +10,11 @@ import (
 	"github.com/zabkeeper/zabkeeper/migration/replace"
 )
 
-// Check reports which clients would be affected while this server proxies its clients to a ZooKeeper that
+// CheckProxyImpact reports which clients would be affected while this server proxies its clients to a ZooKeeper that
 // leads. A rejected client loses its session unless it knows other servers. The server cannot verify what clients know,
 // so a rejection counts as a mistake unless the operator confirms, with clientsKnowAll, that every client knows all
 // servers.
-func (e Ensemble) Check(ctx context.Context, survey *replace.Survey, clientsKnowAll bool) (mistakes, warnings config.Problems) {
+func (e Ensemble) CheckProxyImpact(ctx context.Context, survey *replace.Survey, clientsKnowAll bool) (mistakes, warnings config.Problems) {
 	c := e.Config
 	refusalFor := func(value, whom string) {
 		problem := config.Problem{Value: value, What: "while a ZooKeeper leads, this server rejects " + whom,

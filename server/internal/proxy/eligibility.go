@@ -37,9 +37,9 @@ func isHostPrincipal(principal, ownHost, otherHost string) bool {
 	return instance != "" && instance != "localhost" && ownHost != otherHost
 }
 
-// dialPeer connects to another server at the given address. It returns an error if the connection turns out to lead to
+// dialUnlessSelf connects to another server at the given address. It returns an error if the connection turns out to lead to
 // ownAddress, where this server listens for the same kind of clients, because a proxy must not connect to itself.
-func dialPeer(ctx context.Context, address, ownAddress string) (net.Conn, error) {
+func dialUnlessSelf(ctx context.Context, address, ownAddress string) (net.Conn, error) {
 	conn, err := resolver.DialWithin(ctx, forwardTimeout, address)
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err // without the address
@@ -62,7 +62,7 @@ func dialPeer(ctx context.Context, address, ownAddress string) (net.Conn, error)
 // that server must not report that it is a follower or serves no clients. A missing reply is no error, because a
 // ZooKeeper does not answer connections above maxClientCnxns.
 func checkReachable(ctx context.Context, address, ownAddress string, leads bool) error {
-	conn, err := dialPeer(ctx, address, ownAddress)
+	conn, err := dialUnlessSelf(ctx, address, ownAddress)
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func checkReachable(ctx context.Context, address, ownAddress string, leads bool)
 // certificateAt returns the certificate that another server presents to its clients. It aborts the handshake before the
 // other server can demand a client certificate.
 func certificateAt(ctx context.Context, address, ownAddress string) (presented *x509.Certificate, err error) {
-	conn, err := dialPeer(ctx, address, ownAddress)
+	conn, err := dialUnlessSelf(ctx, address, ownAddress)
 	if err != nil {
 		return nil, err
 	}

@@ -24,9 +24,9 @@ type Ensemble struct {
 	TLS           *tls.Config // has this server's certificate; nil without TLS
 }
 
-// ReachableServerLine returns the line of the server with the row r. If that may leave the client port to the server's zoo.cfg, it gets
-// this server's port, which is usually the same in every zoo.cfg.
-func (e Ensemble) ReachableServerLine(r *config.Row) wire.EnsembleServer {
+// ServerLineWithClientPort returns the line of the server with the row r. If that may leave the client port to the server's
+// zoo.cfg, it gets this server's port, which is usually the same in every zoo.cfg.
+func (e Ensemble) ServerLineWithClientPort(r *config.Row) wire.EnsembleServer {
 	line := *r.Server()
 	if line.ClientPort != 0 || line.SecurePort != 0 && !e.hasClientPortSetting() {
 		return line
@@ -43,10 +43,10 @@ func (e Ensemble) hasClientPortSetting() bool {
 	return own != nil && own.ClientPort == 0 && !e.Config.TLS.Required
 }
 
-// ClientAddresses returns where clients connect to the server with the row r; see ReachableServerLine. Both are the same if it has only
-// a secure port. If its line has none, the result assumes this server's secureClientPort.
+// ClientAddresses returns where clients connect to the server with the row r; see ServerLineWithClientPort. Both are the same if
+// it has only a secure port. If its line has none, the result assumes this server's secureClientPort.
 func (e Ensemble) ClientAddresses(r *config.Row) (plain, encrypted string) {
-	line := e.ReachableServerLine(r)
+	line := e.ServerLineWithClientPort(r)
 	_, port, _ := net.SplitHostPort(e.Config.TLS.Address)
 	return memberlist.Address(&line, false), cmp.Or(memberlist.SecureAddress(&line), net.JoinHostPort(r.Host, port))
 }
@@ -76,16 +76,16 @@ func (e Ensemble) FindZooKeeper(ctx context.Context) string {
 	return cmp.Or(found...)
 }
 
-// upstream returns the upstream for the ZooKeeper with the given number. It returns nil if the table has no such
+// startUpstream returns the upstream for the ZooKeeper with the given number. It returns nil if the table has no such
 // server, for example if the number is 0.
-func (e Ensemble) upstream(id zxid.ServerID) *upstream {
+func (e Ensemble) startUpstream(id zxid.ServerID) *upstream {
 	m := e.Table.Row(uint32(id))
 	if m == nil {
 		return nil
 	}
 	row := *m
 	plain, encrypted := e.ClientAddresses(m)
-	to := newUpstream(plain, func(ctx context.Context) eligibility { return e.probeEligibility(ctx, &row, true) })
+	to := newProbingUpstream(plain, func(ctx context.Context) eligibility { return e.probeEligibility(ctx, &row, true) })
 	to.id = id
 	if e.usesSecurePort(m) {
 		to.secureAddress = encrypted
@@ -104,7 +104,7 @@ func (e Ensemble) probeEligibility(ctx context.Context, to *config.Row, leads bo
 	if !e.usesSecurePort(to) {
 		encrypted = plain
 	}
-	tlsOnly := memberlist.IsTLSOnly(new(e.ReachableServerLine(to)))
+	tlsOnly := memberlist.IsTLSOnly(new(e.ServerLineWithClientPort(to)))
 	if tlsOnly && !c.TLS.Required {
 		result.plain = fmt.Errorf("server %d accepts only clients with TLS", to.ID)
 	}

@@ -38,7 +38,7 @@ func proxyWithLeader(t *testing.T, secured *tls.Config) (*Ensemble, *clientPort)
 // setLeader lets the server behind a listener be server 2, and the leader.
 func setLeader(servers *Ensemble, port *clientPort, address string) {
 	servers.Table.Rows[1].ClientPort = netip.MustParseAddrPort(address).Port()
-	port.forwardTo(servers.upstream(2))
+	port.forwardTo(servers.startUpstream(2))
 	<-port.leader.Load().probed
 }
 
@@ -55,7 +55,7 @@ func TestProxyRejectsAnAddressThatIsNotTheLeaders(t *testing.T) {
 		}
 	}
 	servers.Table.Rows[1].ClientPort = 0
-	mistakes, warnings := servers.Check(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}}, true)
+	mistakes, warnings := servers.CheckProxyImpact(t.Context(), &replace.Survey{Schemes: map[string]string{"ip": "/a"}}, true)
 	if !strings.Contains(mistakes.Error(), "server 2 does not accept clients at") || !strings.Contains(warnings.Error(), "scheme ip") {
 		t.Errorf("config check says %q and %q", mistakes, warnings)
 	}
@@ -74,8 +74,8 @@ func TestKerberosClientsAreRefused(t *testing.T) {
 			t.Errorf("%s: a client should be turned away: %t; the server says %q", principal, rejected, port.status().Self.Why)
 		}
 		_ = c.Close()
-		refused, _ := servers.Check(t.Context(), &replace.Survey{}, false)
-		confirmed, warnings := servers.Check(t.Context(), &replace.Survey{}, true)
+		refused, _ := servers.CheckProxyImpact(t.Context(), &replace.Survey{}, false)
+		confirmed, warnings := servers.CheckProxyImpact(t.Context(), &replace.Survey{}, true)
 		if len(refused) > 0 != rejected || len(confirmed) > 0 || strings.Contains(warnings.Error(), "rejects all clients") != rejected {
 			t.Errorf("%s: config check says %q, and then %q and %q", principal, refused, confirmed, warnings)
 		}

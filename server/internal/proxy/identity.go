@@ -28,9 +28,9 @@ func addressOf(a net.Addr) netip.Addr {
 	return at.Addr().Unmap().WithZone("")
 }
 
-// check disconnects the route if a network contains only one of its two addresses, and reports whether the route may
+// disconnectIfRightsDiffer disconnects the route if a network contains only one of its two addresses, and reports whether the route may
 // stay. The caller must hold a.mu.
-func (a *ipACLGuard) check(r *route) bool {
+func (a *ipACLGuard) disconnectIfRightsDiffer(r *route) bool {
 	i := slices.IndexFunc(a.networks, func(n netip.Prefix) bool { return n.Contains(r.client) != n.Contains(r.proxied) })
 	if i >= 0 {
 		delete(a.routes, r)
@@ -39,12 +39,12 @@ func (a *ipACLGuard) check(r *route) bool {
 	return i < 0
 }
 
-// add registers a route and reports whether it may be used. It is disconnected as soon as that changes.
-func (a *ipACLGuard) add(r *route) bool {
+// admitRoute registers a route and reports whether it may be used. It is disconnected as soon as that changes.
+func (a *ipACLGuard) admitRoute(r *route) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.routes[r] = true
-	return a.check(r)
+	return a.disconnectIfRightsDiffer(r)
 }
 
 func (a *ipACLGuard) remove(r *route) {
@@ -53,8 +53,8 @@ func (a *ipACLGuard) remove(r *route) {
 	delete(a.routes, r)
 }
 
-// set replaces the networks.
-func (a *ipACLGuard) set(networks []netip.Prefix) {
+// enforceNetworks replaces the networks.
+func (a *ipACLGuard) enforceNetworks(networks []netip.Prefix) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if slices.Equal(networks, a.networks) {
@@ -62,6 +62,6 @@ func (a *ipACLGuard) set(networks []netip.Prefix) {
 	}
 	a.networks = networks
 	for r := range a.routes {
-		a.check(r)
+		a.disconnectIfRightsDiffer(r)
 	}
 }

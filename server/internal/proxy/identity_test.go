@@ -57,7 +57,7 @@ func TestProxiedClientsKeepTheirRights(t *testing.T) {
 		if !isForwarded(before, []byte{0}) {
 			t.Fatal("a client is turned away without a reason")
 		}
-		port.rights.set([]netip.Prefix{netip.MustParsePrefix(network)})
+		port.rights.enforceNetworks([]netip.Prefix{netip.MustParsePrefix(network)})
 		after, afterEnded := connectVia(port, to)
 		if a, b := isForwarded(before, []byte{0}), isForwarded(after, []byte{0}); a != passes || b != passes {
 			t.Errorf("%s: a connected client is passed on: %t; a new one: %t", network, a, b)
@@ -73,7 +73,7 @@ func TestProxiedClientsKeepTheirRights(t *testing.T) {
 
 // openUpstream returns a ZooKeeper that serves all clients.
 func openUpstream(address string) *upstream {
-	u := newUpstream(address, func(context.Context) eligibility { return eligibility{} })
+	u := newProbingUpstream(address, func(context.Context) eligibility { return eligibility{} })
 	<-u.probed
 	return u
 }

@@ -114,21 +114,21 @@ func (p *Proxy) Listen(address string, secured *tls.Config, tlsOnly bool) error 
 		handshakes: make(chan struct{}, slotsMax),
 	}
 	p.ports = append(p.ports, port)
-	go port.run()
+	go port.acceptLoop()
 	return nil
 }
 
 // SetTreeSummary records a new summary of ZooKeeper's tree.
 func (p *Proxy) SetTreeSummary(s replace.Summary) {
 	p.tree.Store(&s)
-	p.rights.set(s.Networks)
+	p.rights.enforceNetworks(s.Networks)
 }
 
 // SetWaitReason sets what the server waits for.
 func (p *Proxy) SetWaitReason(why string) { p.why.Store(&why) }
 
 // ForwardTo makes the ZooKeeper with this number serve the clients from now on; 0 means that none does.
-func (p *Proxy) ForwardTo(e Ensemble, id zxid.ServerID) { p.forwardTo(e.upstream(id)) }
+func (p *Proxy) ForwardTo(e Ensemble, id zxid.ServerID) { p.forwardTo(e.startUpstream(id)) }
 
 // forwardTo makes the given ZooKeeper serve the clients from now on; nil means that none does. The current clients are
 // disconnected, as when a ZooKeeper loses its leader, and can reconnect at once. If the argument is nil, clients that
@@ -142,14 +142,14 @@ func (p *Proxy) forwardTo(next *upstream) {
 		p.mu.Lock()
 		p.waitUntil = time.Now().Add(nextLeaderTimeout)
 		p.mu.Unlock()
-		time.AfterFunc(nextLeaderTimeout, p.dispatchAll)
+		time.AfterFunc(nextLeaderTimeout, p.redispatchWaitingClients)
 		return
 	}
-	p.dispatchAll()
+	p.redispatchWaitingClients()
 }
 
-// dispatchAll dispatches all waiting clients again.
-func (p *Proxy) dispatchAll() {
+// redispatchWaitingClients dispatches all waiting clients again.
+func (p *Proxy) redispatchWaitingClients() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for port, waiting := range p.waiting {
@@ -185,15 +185,15 @@ func (p *clientPort) dispatch(c net.Conn) {
 			return
 		}
 	}
-	answered := secure && p.answerWithTLS(c)
+	answered := secure && p.answerFourLetterWordOverTLS(c)
 	if !answered && refusal != nil {
 		p.refusals.notEligible.countAndLog(c, refusal)
 	}
 }
 
-// answerWithTLS completes a TLS handshake with this server's own certificate, and answers a four-letter word. It
+// answerFourLetterWordOverTLS completes a TLS handshake with this server's own certificate, and answers a four-letter word. It
 // returns false if the connection sends a client's request instead, or if too many handshakes are running.
-func (p *clientPort) answerWithTLS(c net.Conn) bool {
+func (p *clientPort) answerFourLetterWordOverTLS(c net.Conn) bool {
 	select {
 	case p.handshakes <- struct{}{}:
 		defer func() { <-p.handshakes }()
@@ -208,9 +208,9 @@ func (p *clientPort) answerWithTLS(c net.Conn) bool {
 	return p.answerFourLetterWord(secured)
 }
 
-// Close ends the proxy. It does not close the listeners whose addresses are in keepOpen, but returns them. It hands the
+// CloseAndHandOver ends the proxy. It does not close the listeners whose addresses are in keepOpen, but returns them. It hands the
 // waiting clients back to those listeners, so that the node gets them from Accept and can serve them.
-func (p *Proxy) Close(keepOpen ...string) map[string]*socket.Listener {
+func (p *Proxy) CloseAndHandOver(keepOpen ...string) map[string]*socket.Listener {
 	for _, port := range p.ports {
 		port.listener.Interrupt()
 		<-port.ended
@@ -235,7 +235,7 @@ func (p *Proxy) Close(keepOpen ...string) map[string]*socket.Listener {
 	return opened
 }
 
-func (p *clientPort) run() {
+func (p *clientPort) acceptLoop() {
 	defer close(p.ended)
 	for {
 		c, err := p.listener.Accept()
@@ -249,7 +249,7 @@ func (p *clientPort) run() {
 		select {
 		case p.slots <- struct{}{}:
 			go func() {
-				isClient := p.tlsOnly || !p.answerWordOrTimeOut(c)
+				isClient := p.tlsOnly || !p.handleIfNotClient(c)
 				<-p.slots
 				if isClient {
 					p.dispatch(c)
@@ -263,10 +263,10 @@ func (p *clientPort) run() {
 	}
 }
 
-// answerWordOrTimeOut answers a four-letter word, or gives up on a connection that sends nothing. In both cases it returns true, and
+// handleIfNotClient answers a four-letter word, or gives up on a connection that sends nothing. In both cases it returns true, and
 // the caller closes the connection. If the connection begins with a client's request instead, it returns false and
 // leaves the request unread.
-func (p *clientPort) answerWordOrTimeOut(c net.Conn) bool {
+func (p *clientPort) handleIfNotClient(c net.Conn) bool {
 	if c.SetDeadline(time.Now().Add(firstBytesTimeout)) != nil {
 		return true
 	}
@@ -276,13 +276,13 @@ func (p *clientPort) answerWordOrTimeOut(c net.Conn) bool {
 		return isBroken
 	}
 	p.answerFourLetterWord(c)
-	discardInput(c)
+	closeWriteAndDrain(c)
 	return true
 }
 
-// discardInput ends the reply, and reads until the other end hangs up or the deadline passes. Closing with unread
+// closeWriteAndDrain ends the reply, and reads until the other end hangs up or the deadline passes. Closing with unread
 // input, such as the newline of 'echo ruok', would reset the connection, and nc would then drop the reply.
-func discardInput(c net.Conn) {
+func closeWriteAndDrain(c net.Conn) {
 	if socket.CloseWrite(c) == nil {
 		_, _ = io.Copy(io.Discard, c)
 	}
@@ -375,7 +375,7 @@ func (p *Proxy) relayWhileRightsMatch(c, server net.Conn) bool {
 		p.refusals.otherRights.countAndLog(c, fmt.Errorf("an ACL has ip:%s", network))
 	}}
 	defer p.rights.remove(r)
-	if p.rights.add(r) {
+	if p.rights.admitRoute(r) {
 		socket.Relay(c, server, func() {})
 	}
 	return !rejected.Load()

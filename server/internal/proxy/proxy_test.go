@@ -27,7 +27,7 @@ func startProxy(t *testing.T, self wire.ServerStatus, secured *tls.Config, o mon
 	t.Helper()
 	w := New(self, o)
 	require.NoError(t, w.Listen(fmt.Sprintf("127.0.0.1:%d", processes.FreePorts(t, 1)[0]), secured, false))
-	t.Cleanup(func() { w.Close() })
+	t.Cleanup(func() { w.CloseAndHandOver() })
 	return w.ports[0]
 }
 
@@ -95,7 +95,7 @@ func TestClientsWaitForServer(t *testing.T) {
 		defer port.mu.Unlock()
 		return len(port.waiting[port]) == 1
 	})
-	c, err := port.Close(port.address)[port.address].Accept()
+	c, err := port.CloseAndHandOver(port.address)[port.address].Accept()
 	require.NoError(t, err)
 	defer c.Close()
 	if request := make([]byte, 4); c.RemoteAddr().String() != client.LocalAddr().String() {
@@ -160,7 +160,7 @@ func TestProbesOfAStandIn(t *testing.T) {
 	port.SetWaitReason("no leader")
 	get := func(path string) (int, string) {
 		r := httptest.NewRecorder()
-		port.monitor.Handler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
+		port.monitor.MetricsAndHealthHandler().ServeHTTP(r, httptest.NewRequest(http.MethodGet, path, nil))
 		return r.Code, r.Body.String()
 	}
 	if status, text := get("/readyz"); status != http.StatusServiceUnavailable || !strings.Contains(text, "no leader") {

@@ -25,9 +25,9 @@ type upstream struct {
 // each probe.
 const probePauseMax = 30 * time.Second
 
-// newUpstream returns an upstream that serves clients as soon as the given function has found out which ones are
+// newProbingUpstream returns an upstream that serves clients as soon as the given function has found out which ones are
 // eligible.
-func newUpstream(address string, probe func(context.Context) eligibility) *upstream {
+func newProbingUpstream(address string, probe func(context.Context) eligibility) *upstream {
 	u := &upstream{address: address, probed: make(chan struct{})}
 	u.ctx, u.stop = context.WithCancel(context.Background())
 	go func() {

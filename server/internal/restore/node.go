@@ -43,9 +43,9 @@ func openOfflineNode(id zxid.ServerID, dir string) (*node.Node, error) {
 	})
 }
 
-// fillOfflineNode lets the function 'fill' write to a server from openOfflineNode, and then closes that server. If the
+// fillThenCloseNode lets the function 'fill' write to a server from openOfflineNode, and then closes that server. If the
 // server fails, or its disk is full, the sessions of 'fill' are closed, because they would wait for ever.
-func fillOfflineNode(n *node.Node, fill Writer) error {
+func fillThenCloseNode(n *node.Node, fill FillFunc) error {
 	usable, stop := context.WithCancelCause(context.Background())
 	var watcher sync.WaitGroup
 	watcher.Go(func() { stop(awaitStorageFailure(usable, n)) })

@@ -30,12 +30,12 @@ type Target struct {
 	User         string // who runs the server if a package has installed it
 }
 
-// Writer writes the tree, through sessions that it opens with its argument.
-type Writer func(dial func(context.Context) (*client.Client, error)) error
+// FillFunc writes the tree, through sessions that it opens with its argument.
+type FillFunc func(dial func(context.Context) (*client.Client, error)) error
 
 // Fill restores the tree that the writer writes. No server can start from the directory until a
 // call of Fill has succeeded.
-func (t Target) Fill(fill Writer) error {
+func (t Target) Fill(fill FillFunc) error {
 	data := t.Directories.Data
 	chown := t.chownFunc()
 	lock, err := t.markRestoring()
@@ -78,7 +78,7 @@ func (t Target) markRestoring() (io.Closer, error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	defer serverLock.Close() //nolint:errcheck // the mark takes its place
-	if err := datadirs.CheckEmpty(t.Directories); err != nil {
+	if err := datadirs.CheckHasNoServerData(t.Directories); err != nil {
 		return nil, err
 	}
 	mark := filepath.Join(data, datadir.RestoringDir)
@@ -95,7 +95,7 @@ func (t Target) markRestoring() (io.Closer, error) {
 }
 
 // restoreViaTemporaryNode fills a temporary server, and then writes its state into the data directory.
-func (t Target) restoreViaTemporaryNode(fill Writer) error {
+func (t Target) restoreViaTemporaryNode(fill FillFunc) error {
 	data := t.Directories.Data
 	staging := filepath.Join(data, datadir.RestoringDir, "data")
 	if err := discardEarlierAttempt(data, staging); err != nil {
@@ -103,12 +103,12 @@ func (t Target) restoreViaTemporaryNode(fill Writer) error {
 	}
 	settings := t.Directories
 	settings.Restores = true
-	if settings.LogDir != "" { // datadirs.Open would create it with access only for root
+	if settings.LogDir != "" { // datadirs.LockAndLinkLog would create it with access only for root
 		if err := mkdirWorldSearchable(settings.LogDir); err != nil {
 			return fmt.Errorf("dataLogDir: %w", err)
 		}
 	}
-	_, logLock, err := datadirs.Open(settings)
+	_, logLock, err := datadirs.LockAndLinkLog(settings)
 	if err != nil {
 		return err
 	}
@@ -117,13 +117,13 @@ func (t Target) restoreViaTemporaryNode(fill Writer) error {
 	}
 	n, err := openOfflineNode(t.Directories.Server, staging)
 	if err == nil {
-		err = fillOfflineNode(n, fill)
+		err = fillThenCloseNode(n, fill)
 	}
 	// The state is in memory, so its snapshot can have the space of the temporary server's files.
 	if err = errors.Join(err, os.RemoveAll(staging)); err != nil {
 		return err
 	}
-	n.WithStateLocked(func(state *replica.State) { err = t.createRestored(state) })
+	n.WithStateLocked(func(state *replica.State) { err = t.writeRestoredDataDir(state) })
 	if err != nil {
 		return errors.Join(err, discardEarlierAttempt(data, staging)) // a full disk gets its space back
 	}
@@ -135,12 +135,12 @@ func discardEarlierAttempt(data, staging string) error {
 	if err := os.Remove(filepath.Join(data, datadir.IdentityFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return errors.Join(datadir.Discard(vfs.OS{}, data), os.RemoveAll(staging))
+	return errors.Join(datadir.RemoveServerData(vfs.OS{}, data), os.RemoveAll(staging))
 }
 
-// createRestored writes the restored state as one snapshot and an empty log, so that the directory's history never
+// writeRestoredDataDir writes the restored state as one snapshot and an empty log, so that the directory's history never
 // contains a partial tree.
-func (t Target) createRestored(state *replica.State) error {
+func (t Target) writeRestoredDataDir(state *replica.State) error {
 	members, err := zab.DecodeConfiguration(state.Config)
 	if err != nil {
 		return err

@@ -17,10 +17,10 @@ func TestOnlyWritersAndLongWritesWait(t *testing.T) {
 	writes := NewWriteLimiter(2, 1000, 0)
 	var w waiter
 	admits := func(writing bool, longBytes int) bool {
-		ok, _ := writes.Admits(&w, writing, longBytes)
+		ok, _ := writes.AdmitOrWait(&w, writing, longBytes)
 		return ok
 	}
-	writes.Acquire(3, 0)
+	writes.AddInFlight(3, 0)
 	require.True(t, admits(false, 0))
 	require.False(t, admits(true, 0))
 	require.True(t, admits(false, 2000), "a long write waits only for bytes")

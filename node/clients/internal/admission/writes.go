@@ -49,8 +49,8 @@ func (a *WriteLimiter) InFlight() (writes, bytes int) {
 	return a.writes, a.bytes
 }
 
-// Acquire counts writes that were submitted.
-func (a *WriteLimiter) Acquire(writes, bytes int) {
+// AddInFlight counts writes that were submitted.
+func (a *WriteLimiter) AddInFlight(writes, bytes int) {
 	a.mu.Lock()
 	a.writes += writes
 	a.addBytes(bytes)
@@ -92,13 +92,13 @@ func (a *WriteLimiter) full() bool {
 
 func (a *WriteLimiter) throttled() bool { return a.throttle > 0 && a.writes > a.throttle }
 
-// Admits reports whether a connection may submit more requests. If not, w is woken when it should ask again. The
+// AdmitOrWait reports whether a connection may submit more requests. If not, w is woken when it should ask again. The
 // argument 'writing' is true if the connection has writes in flight.
 //
-// If the connection's next request is a long write, longBytes is its size. When Admits lets such a write pass, it
+// If the connection's next request is a long write, longBytes is its size. When AdmitOrWait lets such a write pass, it
 // counts these bytes as in flight at once. If they were counted only at submission, all connections that are woken
 // together could pass before the first of them has submitted its write.
-func (a *WriteLimiter) Admits(w Waiter, writing bool, longBytes int) (ok, throttled bool) {
+func (a *WriteLimiter) AdmitOrWait(w Waiter, writing bool, longBytes int) (ok, throttled bool) {
 	long := longBytes > 0
 	if !writing && !long && a.throttle == 0 {
 		return true, false

@@ -8,9 +8,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Write records the result of a client's write. As in ZooKeeper, a successful multi gets an entry for each
+// LogTransaction records the result of a client's write. As in ZooKeeper, a successful multi gets an entry for each
 // operation, a failed one a single entry.
-func (t *Trail) Write(who Actor, txn *tree.Transaction, res *tree.Result) {
+func (t *Trail) LogTransaction(who Actor, txn *tree.Transaction, res *tree.Result) {
 	e := t.newEntry(who)
 	if res.Failed() {
 		e.Result = Failure
@@ -92,8 +92,8 @@ func (t *Trail) LogRefusal(who Actor, operation string, r access.Refusal) {
 	t.write(e)
 }
 
-// LogSessionEnd records the ephemeral znodes that were deleted with a session.
-func (t *Trail) LogSessionEnd(who Actor, ephemerals []string) {
+// LogDeletedEphemerals records the ephemeral znodes that were deleted with a session.
+func (t *Trail) LogDeletedEphemerals(who Actor, ephemerals []string) {
 	e := t.newEntry(who)
 	e.Operation = "ephemeralZNodeDeletionOnSessionCloseOrExpire"
 	for _, path := range ephemerals {

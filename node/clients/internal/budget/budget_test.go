@@ -80,7 +80,7 @@ func TestATurnLastsForOneStep(t *testing.T) {
 		permits.BeginStep()
 		defer permits.EndStep()
 		if asks && !permits.Has(b) {
-			permits.Await(b, 1)
+			permits.Request(b, 1)
 		}
 		return permits.Has(b)
 	}
@@ -103,7 +103,7 @@ func TestAllowance(t *testing.T) {
 	permits := NewPermits(func() {})
 	begin := func() {
 		permits.Close()
-		permits.Await(b, 200)
+		permits.Request(b, 200)
 		permits.BeginStep()
 	}
 	begin()

@@ -4,12 +4,12 @@ import "math"
 
 // Permits holds the claims of a worker that does its costly work one step at a time. A step lasts from BeginStep to EndStep. A
 // granted claim is called a permit, and is valid for one step. The worker keeps its place in a budget's queue only if it
-// calls Await in every step. So a worker never holds a permit while it waits for something else.
+// calls Request in every step. So a worker never holds a permit while it waits for something else.
 type Permits struct {
 	wake    func()
 	current *Claim // the permit of this step; usually nil
 	next    *Claim // what the worker waits for; usually nil
-	asked   bool   // this step has called Await
+	asked   bool   // this step has called Request
 	spent   int    // the bytes that the current permit has produced
 }
 
@@ -34,9 +34,9 @@ func (t *Permits) takeGranted() {
 // Has reports whether this step has a permit of b.
 func (t *Permits) Has(b *Budget) bool { return t.current != nil && t.current.budget == b }
 
-// Await asks the budget b for a permit in a later step, unless the worker is in that budget's queue already. It returns
+// Request asks the budget b for a permit in a later step, unless the worker is in that budget's queue already. It returns
 // the claim, so that the caller can call Claim.Shrink.
-func (t *Permits) Await(b *Budget, bytes int) *Claim {
+func (t *Permits) Request(b *Budget, bytes int) *Claim {
 	t.asked = true
 	if t.next == nil || t.next.budget != b {
 		release(&t.next)
@@ -75,11 +75,11 @@ func (t *Permits) Spend(bytes int) Pool {
 // EndStep ends a step.
 func (t *Permits) EndStep() {
 	if t.current != nil || t.next != nil {
-		t.releaseUnrenewedClaim()
+		t.releaseStepClaims()
 	}
 }
 
-func (t *Permits) releaseUnrenewedClaim() {
+func (t *Permits) releaseStepClaims() {
 	release(&t.current)
 	if !t.asked {
 		release(&t.next)

@@ -83,11 +83,11 @@ func (x *Expiries) Summarize(log *zerolog.Logger, now time.Duration) {
 		return
 	}
 	x.burst = nil
-	log.Warn().Int("sessions", x.lines.TakeOmitted()).Int("ephemerals", burst.ephemerals).Str("clients", mostFrequent(burst.clients)).
-		Str("client_servers", mostFrequent(burst.servers)).Msg("more sessions expired; 'zabkeeper history --since 10m' lists each")
+	log.Warn().Int("sessions", x.lines.TakeOmitted()).Int("ephemerals", burst.ephemerals).Str("clients", formatTopCounts(burst.clients)).
+		Str("client_servers", formatTopCounts(burst.servers)).Msg("more sessions expired; 'zabkeeper history --since 10m' lists each")
 }
 
-func mostFrequent(counts map[string]int) string {
+func formatTopCounts(counts map[string]int) string {
 	names := slices.Sorted(maps.Keys(counts))
 	slices.SortStableFunc(names, func(a, b string) int { return counts[b] - counts[a] })
 	names = names[:min(len(names), burstExamples)]

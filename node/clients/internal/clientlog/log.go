@@ -67,7 +67,7 @@ func (l *Log) LogRefusal(r *Refusal, client string, d Details) {
 	message := strings.Replace(r.message, "%s", d.Subject, 1)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.refusals.add(Notice{Message: message}, l.now(), func(e *zerolog.Event) {
+	l.refusals.enqueueIfAllowed(Notice{Message: message}, l.now(), func(e *zerolog.Event) {
 		e.Str("client", client).EmbedObject(cmp.Or(r.code, d.code))
 		if d.Cause != nil {
 			e.Err(d.Cause)
@@ -115,7 +115,7 @@ type Request struct {
 func (l *Log) LogNotice(n Notice, first Request) (logged bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.notices.add(n, l.now(), func(e *zerolog.Event) {
+	return l.notices.enqueueIfAllowed(n, l.now(), func(e *zerolog.Event) {
 		e.Str("client", first.Client).Str("identities", PrintablePath(n.Who))
 		if n.Rule != "" {
 			e.Str("operation", first.Operation).Str("path", PrintablePath(first.Path)).Str("rule", n.Rule).Str("needs", n.Needs)
@@ -126,8 +126,8 @@ func (l *Log) LogNotice(n Notice, first Request) (logged bool) {
 	})
 }
 
-// ForgetNotices lets all notices be logged again.
-func (l *Log) ForgetNotices() {
+// ResetNoticeRateLimits lets all notices be logged again.
+func (l *Log) ResetNoticeRateLimits() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.notices.lines)

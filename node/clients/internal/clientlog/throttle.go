@@ -20,8 +20,8 @@ type throttle struct {
 	purgedAt time.Duration // when the idle limiters were last removed
 }
 
-// add queues a line, unless it must be left out.
-func (t *throttle) add(line Notice, now time.Duration, write func(*zerolog.Event)) (added bool) {
+// enqueueIfAllowed queues a line, unless it must be left out.
+func (t *throttle) enqueueIfAllowed(line Notice, now time.Duration, write func(*zerolog.Event)) (added bool) {
 	limiter := t.lines[line]
 	if limiter == nil {
 		if len(t.lines) >= linesMax {

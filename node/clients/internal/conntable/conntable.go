@@ -121,8 +121,8 @@ func (t *Table[C]) compact() {
 	}
 }
 
-// TakeDisconnectedSessions returns the sessions whose connections have ended with unreported activity, and forgets them.
-func (t *Table[C]) TakeDisconnectedSessions() []uint64 {
+// TakeUnreportedSessions returns the sessions whose connections have ended with unreported activity, and forgets them.
+func (t *Table[C]) TakeUnreportedSessions() []uint64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	sessions := t.departed
@@ -140,9 +140,9 @@ func (t *Table[C]) Find(id uint64) (c C) {
 	return c
 }
 
-// AttachSession records that a session now belongs to c, and returns the session's previous connection. c is nil if the
+// SwapSessionConn records that a session now belongs to c, and returns the session's previous connection. c is nil if the
 // session is no longer on this server.
-func (t *Table[C]) AttachSession(session uint64, c C) (old C) {
+func (t *Table[C]) SwapSessionConn(session uint64, c C) (old C) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	old = t.bySession[session]

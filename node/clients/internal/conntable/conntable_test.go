@@ -24,7 +24,7 @@ func TestOrderAndLimitsSurviveManyRemovals(t *testing.T) {
 		require.Nil(t, d.Add(&i, "a", func(id uint64) { ids = append(ids, id) }))
 	}
 	require.Equal(t, 200, d.Add(new(int), "b", nil).Connections)
-	d.AttachSession(7, conns[0])
+	d.SwapSessionConn(7, conns[0])
 	d.Remove(ids[0], 7, true)
 	for _, id := range ids[1:190] {
 		d.Remove(id, 0, true)
@@ -32,6 +32,6 @@ func TestOrderAndLimitsSurviveManyRemovals(t *testing.T) {
 	require.Equal(t, conns[190:], d.All())
 	require.Same(t, conns[195], d.Find(ids[195]))
 	require.Nil(t, d.Find(ids[0]))
-	require.Nil(t, d.AttachSession(7, nil))
-	require.Equal(t, []uint64{7}, d.TakeDisconnectedSessions())
+	require.Nil(t, d.SwapSessionConn(7, nil))
+	require.Equal(t, []uint64{7}, d.TakeUnreportedSessions())
 }

@@ -33,8 +33,8 @@ func TestOnlyClientsWithALimitOfTheirOwnGetNewErrors(t *testing.T) {
 		c.reader.ReplyBytesMax = ownLimit
 		var out output.Output
 		reply := out.BeginReply(wire.ReplyHeader{})
-		reply.Set(append(reply.Buffer(), make([]byte, 600)...))
-		require.Equal(t, want != wire.OK, c.LimitReadReply(&pipeline.Request{Op: wire.OpGetData}, reply))
+		reply.SetBuffer(append(reply.Buffer(), make([]byte, 600)...))
+		require.Equal(t, want != wire.OK, c.FailReadReplyIfTooLong(&pipeline.Request{Op: wire.OpGetData}, reply))
 		var header wire.ReplyHeader
 		header.Decode(new(wire.NewReader(reply.Buffer()[wire.FrameHeaderBytes:])))
 		require.Equal(t, want, header.Err)

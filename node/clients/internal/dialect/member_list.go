@@ -34,7 +34,7 @@ func (c *Client) configTextFor(stored []byte) []byte {
 func (c *Client) RewriteConfigReply(reply output.Reply) {
 	config := c.rewrittenConfig(reply.Body())
 	reply.Clear()
-	reply.Set(config.Append(reply.Buffer()))
+	reply.SetBuffer(config.Append(reply.Buffer()))
 }
 
 // rewrittenConfig decodes the body of a reply with /zookeeper/config, and changes it for this client.
@@ -67,13 +67,13 @@ func (c *Client) RewriteReplyIfConfigRead(op wire.OpCode, request []byte, reply 
 	if res.Err == wire.OK {
 		config := c.rewrittenConfig(body)
 		reply.Clear()
-		reply.Set(config.Stat.Append(reply.Buffer()))
+		reply.SetBuffer(config.Stat.Append(reply.Buffer()))
 	}
 }
 
-// TranslateReconfig returns the body of a reconfig request, with server 0 renamed to the number that the servers use
+// RenumberServerZeroInReconfig returns the body of a reconfig request, with server 0 renamed to the number that the servers use
 // for it.
-func (c *Client) TranslateReconfig(body []byte) []byte {
+func (c *Client) RenumberServerZeroInReconfig(body []byte) []byte {
 	var p wire.ReconfigRequest
 	r := wire.NewReader(body)
 	p.Decode(&r)

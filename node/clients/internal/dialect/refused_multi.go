@@ -44,7 +44,7 @@ func (c *Client) completeRefusedMulti(r *pipeline.Request, reply output.Reply, c
 		} else if i > failed {
 			result = wire.ErrRuntimeInconsistency
 		}
-		reply.Set(wire.AppendMultiError(reply.Buffer(), result))
+		reply.SetBuffer(wire.AppendMultiError(reply.Buffer(), result))
 	}
-	reply.Set(wire.AppendMultiEnd(reply.Buffer()))
+	reply.SetBuffer(wire.AppendMultiEnd(reply.Buffer()))
 }

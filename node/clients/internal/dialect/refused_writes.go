@@ -13,8 +13,8 @@ import (
 // client libraries retry and their recipes start again, whereas they treat every error code as final.
 const ErrNoReply = wire.ErrConnectionLoss
 
-// MemoryLimitCode returns the error for a request that a memory limit refuses.
-func (c *Client) MemoryLimitCode() wire.ErrorCode {
+// MemoryLimitErrorCode returns the error for a request that a memory limit refuses.
+func (c *Client) MemoryLimitErrorCode() wire.ErrorCode {
 	if c.reader.ReplyBytesMax == 0 {
 		return wire.ErrMarshalling // ZooKeeper's clients before 3.7 fail with an internal error on ErrQuotaExceeded
 	}
@@ -61,13 +61,13 @@ func (c *Client) LogAndTranslateFailure(txn *tree.Transaction, res *tree.Result,
 // translateLeaderRefusal is LogAndTranslateFailure for a write that the leader has refused.
 func (c *Client) translateLeaderRefusal(why tree.Refusal, res *tree.Result, t *tree.Tree) {
 	full, usedUp := clientlog.TreeFull, clientlog.ReserveUsedUp
-	if c.settings.DiskLimit.IsCauseOfRefusal(t.Bytes(), c.settings.TreeBytesMax) {
+	if c.settings.DiskLimit.IsLikelyCauseOfRefusal(t.Bytes(), c.settings.TreeBytesMax) {
 		full, usedUp = clientlog.TreeFillsDisks, clientlog.DiskReserveUsedUp
 	}
 	switch why {
 	case tree.RefusedGrowth, tree.RefusedShare:
 		c.who.LogRefusal(full, clientlog.Details{})
-		res.Err = c.MemoryLimitCode()
+		res.Err = c.MemoryLimitErrorCode()
 	case tree.RefusedReserve:
 		c.who.LogRefusal(usedUp, clientlog.Details{})
 		if c.SurvivesReconnect() {

@@ -7,8 +7,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// SetReplyLimit stores the largest reply that this client accepts.
-func (c *Client) SetReplyLimit(request []byte, reply output.Reply) {
+// HandleSetReplyLimit stores the largest reply that this client accepts.
+func (c *Client) HandleSetReplyLimit(request []byte, reply output.Reply) {
 	var limit wire.ReplyLimit
 	body := wire.NewReader(request)
 	limit.Decode(&body)
@@ -19,7 +19,7 @@ func (c *Client) SetReplyLimit(request []byte, reply output.Reply) {
 		reply.Fail(wire.ErrBadArguments)
 	default:
 		c.reader.ReplyBytesMax = int(limit.Bytes)
-		reply.Set(limit.Append(reply.Buffer()))
+		reply.SetBuffer(limit.Append(reply.Buffer()))
 	}
 }
 
@@ -31,7 +31,7 @@ func (c *Client) replyLimit() int {
 	return c.settings.ReplyBytesMax
 }
 
-// HasReplyLimit reports whether LimitReadReply can refuse anything.
+// HasReplyLimit reports whether FailReadReplyIfTooLong can refuse anything.
 func (c *Client) HasReplyLimit() bool { return c.replyLimit() > 0 }
 
 // AcceptsReplySize reports whether a body of this length is within the client's limits.
@@ -42,16 +42,16 @@ func (c *Client) AcceptsReplySize(bodyBytes int) bool {
 	return bodyBytes <= c.reader.BytesMax()
 }
 
-// LimitWriteReply replaces a reply that is too long for the client by an error code which says that the write
+// ReplaceWriteReplyIfTooLong replaces a reply that is too long for the client by an error code which says that the write
 // has succeeded. A client that has set no limit would read any code as a failure, so it gets the full reply.
-func (c *Client) LimitWriteReply(r *pipeline.Request, reply output.Reply) {
+func (c *Client) ReplaceWriteReplyIfTooLong(r *pipeline.Request, reply output.Reply) {
 	if limit := c.reader.ReplyBytesMax; limit > 0 && reply.PayloadBytes() > limit {
 		c.refuseReply(r, reply, limit, wire.ErrDoneReplyTooLarge)
 	}
 }
 
-// LimitReadReply replaces a reply that is too long for the client by an error, and reports whether it did.
-func (c *Client) LimitReadReply(r *pipeline.Request, reply output.Reply) (refused bool) {
+// FailReadReplyIfTooLong replaces a reply that is too long for the client by an error, and reports whether it did.
+func (c *Client) FailReadReplyIfTooLong(r *pipeline.Request, reply output.Reply) (refused bool) {
 	limit := c.replyLimit()
 	if limit == 0 || reply.PayloadBytes() <= limit {
 		return false
@@ -77,14 +77,14 @@ func (c *Client) refuseReply(r *pipeline.Request, reply output.Reply, limit int,
 		})
 }
 
-// RefuseLongRead logs a read whose result exceeds the client's limit, and reports whether the connection must be
+// ReportOversizedRead logs a read whose result exceeds the client's limit, and reports whether the connection must be
 // closed.
 //
 // The connection must be closed if the request is a multiRead with several reads. A client of ZooKeeper also loses its
 // connection when a reply exceeds its own limit. After a lost connection, Pulsar repeats the reads one at a time,
 // whereas it treats an error as final. zabkeeper's own client and ClickHouse are never disconnected here, and get the
 // error instead.
-func (c *Client) RefuseLongRead(op wire.OpCode, body, path []byte) (disconnect bool) {
+func (c *Client) ReportOversizedRead(op wire.OpCode, body, path []byte) (disconnect bool) {
 	limit := int64(c.reader.BytesMax())
 	handlesError := c.reader.Native || c.reader.Keeper
 	if op == wire.OpMultiRead && !handlesError && hasSeveralReads(body) {

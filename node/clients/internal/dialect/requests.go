@@ -33,9 +33,9 @@ func (c *Client) RaiseLimitIfClickHouse() {
 	}
 }
 
-// NextRequest is input.Buffer.PeekFrame with the size limit for the request's operation. Only the goroutine that steps the
+// PeekRequest is input.Buffer.PeekFrame with the size limit for the request's operation. Only the goroutine that steps the
 // connection calls it, and needs no lock.
-func (c *Client) NextRequest(in *input.Buffer) (payload []byte, ok bool) {
+func (c *Client) PeekRequest(in *input.Buffer) (payload []byte, ok bool) {
 	payload, ok = in.PeekFrame(c.settings.FrameBytesMax)
 	if ok {
 		return payload, true

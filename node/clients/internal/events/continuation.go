@@ -16,16 +16,16 @@ func (f *Feed) CanReplayAfter(session uint64, z zxid.Zxid) bool {
 	return exists && began <= z && f.historyCovers(z) && t.HasEvents(tree.Absence{Since: z})
 }
 
-// SendMissedEvents adds missed events to the output of a connection that a sidecar resumes. It also copies the receipts into
+// QueueMissedEventsAndReplies adds missed events to the output of a connection that a sidecar resumes. It also copies the receipts into
 // the output, which are the replies to the writes of the previous connection. Like any reply, each receipt is placed
 // after the events of its transaction.
-func (f *Feed) SendMissedEvents(missed *tree.MissedEvents, receipts [][]byte) {
-	c := &cursor{MissedEvents: missed, feed: f, receipts: slices.Concat(receipts...)}
+func (f *Feed) QueueMissedEventsAndReplies(missed *tree.MissedEvents, receipts [][]byte) {
+	c := &replayCursor{MissedEvents: missed, feed: f, receipts: slices.Concat(receipts...)}
 	f.out.AddSource(c, missed.Bytes()+len(c.receipts), nil)
 }
 
 // appendReceiptsBefore moves the receipts of the transactions before z to dst.
-func (c *cursor) appendReceiptsBefore(dst []byte, z int64) []byte {
+func (c *replayCursor) appendReceiptsBefore(dst []byte, z int64) []byte {
 	for len(c.receipts) > 0 {
 		frame := c.receipts[:wire.FrameHeaderBytes+binary.BigEndian.Uint32(c.receipts)]
 		var header wire.ReplyHeader

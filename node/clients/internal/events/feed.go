@@ -63,9 +63,9 @@ func (h *Hub) flushEvent() {
 	}
 }
 
-// CountBatch adds a batch to the metrics, and returns how many events it has counted. If it is called again for the
+// BeginEventBatch adds a batch to the metrics, and returns how many events it has counted. If it is called again for the
 // same batch, it counts nothing. It must be called before any feed gets events of that batch.
-func (h *Hub) CountBatch(batch *tree.EventBatch) (counted int) {
+func (h *Hub) BeginEventBatch(batch *tree.EventBatch) (counted int) {
 	if h.batch == batch {
 		return 0
 	}
@@ -98,8 +98,8 @@ func NewFeed(hub *Hub, out *output.Output, who *identity.Client, s *stats.Conn) 
 	return Feed{hub, out, who, s}
 }
 
-// Add adds an event if the client may see it.
-func (f *Feed) Add(ev *tree.Event) {
+// AddIfVisible adds an event if the client may see it.
+func (f *Feed) AddIfVisible(ev *tree.Event) {
 	if f.who.MaySee(ev) {
 		frame := ev.Frame()
 		f.out.AddEvents(frame)
@@ -113,7 +113,7 @@ const fewEventBytes = 1 << 10
 
 // AddBatch adds the connection's events of the batch that the hub has last counted.
 func (f *Feed) AddBatch(events *tree.Events) {
-	held := heldEvents{events, f, f.who.TreeReader().Identities}
+	held := batchEventSource{events, f, f.who.TreeReader().Identities}
 	if events.Bytes > fewEventBytes {
 		f.out.AddSource(new(held), events.Bytes, f.hub.batchMemory)
 		return
@@ -124,15 +124,15 @@ func (f *Feed) AddBatch(events *tree.Events) {
 	}
 }
 
-// heldEvents is an output.Source that copies from a batch.
-type heldEvents struct {
+// batchEventSource is an output.Source that copies from a batch.
+type batchEventSource struct {
 	*tree.Events
 	feed *Feed
 	ids  tree.Identities // the client's identities when the events happened
 }
 
-func (h *heldEvents) Next(empty []byte) ([]byte, bool) {
-	h.Guard = h.feed.who.Guard()
+func (h *batchEventSource) Next(empty []byte) ([]byte, bool) {
+	h.Guard = h.feed.who.RefreshAccessGuard()
 	b, count := h.Append(empty, h.ids, output.BufferBytesMax)
 	h.feed.who.LogWithheldEvents()
 	h.feed.stats.CountEvents(count, len(b))

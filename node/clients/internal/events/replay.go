@@ -62,7 +62,7 @@ func (f *Feed) Replay(req *Replay, sessionBegan zxid.Zxid, dst []byte) []byte {
 		return dst
 	}
 	// Earlier rules, of this server or another one, may have hidden znodes and events from the client.
-	if req.exact && f.who.Guard() != nil {
+	if req.exact && f.who.RefreshAccessGuard() != nil {
 		return dst
 	}
 	if req.exact && !f.historyCovers(req.absence.Since) {
@@ -78,7 +78,7 @@ func (f *Feed) Replay(req *Replay, sessionBegan zxid.Zxid, dst []byte) []byte {
 	}
 	f.hub.log.Counters().Replays.Add(1)
 	if missed := t.MissedEvents(&req.watches, req.absence); missed != nil {
-		f.out.AddSource(&cursor{MissedEvents: missed, feed: f}, missed.Bytes(), nil)
+		f.out.AddSource(&replayCursor{MissedEvents: missed, feed: f}, missed.Bytes(), nil)
 	}
 	if req.exact {
 		dst = append(dst, watchreplay.Complete...)
@@ -102,15 +102,15 @@ func (f *Feed) warnOfShortHistory(t *tree.Tree) {
 	f.who.LogRefusal(clientlog.ShortHistory, clientlog.Details{Limit: limit})
 }
 
-// cursor is an output.Source that searches the history.
-type cursor struct {
+// replayCursor is an output.Source that searches the history.
+type replayCursor struct {
 	*tree.MissedEvents
 	feed     *Feed
-	receipts []byte // frames of replies that go between the events; see SendMissedEvents
+	receipts []byte // frames of replies that go between the events; see QueueMissedEventsAndReplies
 	pinned   int    // how many parts of the history it keeps in memory after the history has dropped them
 }
 
-func (c *cursor) Next(b []byte) ([]byte, bool) {
+func (c *replayCursor) Next(b []byte) ([]byte, bool) {
 	count := 0
 	c.Step(c.feed.hub.replayStep, func(ev *tree.Event) {
 		if c.feed.who.MaySee(ev) {
@@ -130,13 +130,13 @@ func (c *cursor) Next(b []byte) ([]byte, bool) {
 // The event loop calls it, with the state locked.
 func (f *Feed) ChargeEvictedEvents() {
 	for source, pin := range f.out.Sources() {
-		if c, ok := source.(*cursor); ok {
+		if c, ok := source.(*replayCursor); ok {
 			f.hub.pinEvictedEvents(c, pin)
 		}
 	}
 }
 
-func (h *Hub) pinEvictedEvents(c *cursor, pin func(*output.Shared)) {
+func (h *Hub) pinEvictedEvents(c *replayCursor, pin func(*output.Shared)) {
 	seen := 0
 	for number, bytes := range c.Dropped(h.state.Current().Tree) {
 		seen++

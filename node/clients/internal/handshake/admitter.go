@@ -51,7 +51,7 @@ type Admitter struct {
 func NewAdmitter(o Options, shared *state.Shared, host worker.Host, log *clientlog.Log) *Admitter {
 	a := &Admitter{opt: o, state: shared, host: host, log: log}
 	a.bucket.init(o.Throttle, host.Now())
-	a.ExpectLeader()
+	a.StartLeaderGracePeriod()
 	return a
 }
 
@@ -59,12 +59,12 @@ func NewAdmitter(o Options, shared *state.Shared, host worker.Host, log *clientl
 // takes a fraction of it.
 const leaderWaitMax = time.Second
 
-// ExpectLeader lets new clients wait for a leader during the next leaderWaitMax. That is faster than turning them away,
+// StartLeaderGracePeriod lets new clients wait for a leader during the next leaderWaitMax. That is faster than turning them away,
 // because many clients pause for up to a second before they connect again.
-func (a *Admitter) ExpectLeader() { a.leaderUntil.Store(int64(a.host.Now() + leaderWaitMax)) }
+func (a *Admitter) StartLeaderGracePeriod() { a.leaderUntil.Store(int64(a.host.Now() + leaderWaitMax)) }
 
-// ExpectsLeader reports whether new clients may still wait for a leader.
-func (a *Admitter) ExpectsLeader() bool { return int64(a.host.Now()) < a.leaderUntil.Load() }
+// InLeaderGracePeriod reports whether new clients may still wait for a leader.
+func (a *Admitter) InLeaderGracePeriod() bool { return int64(a.host.Now()) < a.leaderUntil.Load() }
 
 // NewSessionsAreLocal reports whether a client that asks for a new session in this mode gets a local one.
 func (a *Admitter) NewSessionsAreLocal(mode state.Mode) bool {
@@ -87,7 +87,7 @@ func (a *Admitter) Decide(req *wire.ConnectRequest, who *identity.Client, mode s
 	if who.Require(auth.Connect) != nil {
 		return TurnAway
 	}
-	if mode == state.Closed && a.ExpectsLeader() {
+	if mode == state.Closed && a.InLeaderGracePeriod() {
 		return AwaitLeader
 	}
 	if !a.modeAdmits(req, who, mode) {
@@ -99,7 +99,7 @@ func (a *Admitter) Decide(req *wire.ConnectRequest, who *identity.Client, mode s
 	if a.isClientAhead(zxid.Zxid(req.LastZxidSeen), who) {
 		return TurnAway
 	}
-	if !a.admitsSession(req, who) {
+	if !a.sessionFitsMemoryLimit(req, who) {
 		return TurnAway
 	}
 	if a.state.ServingState().Stopping() {
@@ -136,7 +136,7 @@ func (a *Admitter) mayConnectToMirror(req *wire.ConnectRequest, who *identity.Cl
 		return true
 	}
 	// A hidden copy is only for operators. zabkeeper's own commands claim to be operators in their connect request.
-	// They are let in here, but may still have to log in; see identity.Client.CheckRequest.
+	// They are let in here, but may still have to log in; see identity.Client.AuthorizeRequest.
 	if req.Operator {
 		return true
 	}

@@ -45,8 +45,8 @@ func TestOvertakenAttachIsRepeatedOnlyWhileItsClientWaits(t *testing.T) {
 	a.Begin(&wire.ConnectRequest{SessionID: 5}, 2000, state.ReadWrite, time.Second)
 	require.Equal(t, tree.OpAttachSession, a.SessionTransaction(1, host{}).Op)
 	require.False(t, a.OnStaleAttach(1501*time.Millisecond))
-	require.False(t, a.ShouldRetry())
+	require.False(t, a.ResetIfOvertaken())
 	require.True(t, a.OnStaleAttach(1500*time.Millisecond))
-	require.True(t, a.ShouldRetry())
+	require.True(t, a.ResetIfOvertaken())
 	require.False(t, a.Submitted())
 }

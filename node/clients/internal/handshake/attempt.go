@@ -99,8 +99,8 @@ func (a *Attempt) OnStaleAttach(now time.Duration) (repeat bool) {
 	return true
 }
 
-// ShouldRetry reports whether the attach must be submitted again. If so, it resets the attempt to unsubmitted.
-func (a *Attempt) ShouldRetry() bool {
+// ResetIfOvertaken reports whether the attach must be submitted again. If so, it resets the attempt to unsubmitted.
+func (a *Attempt) ResetIfOvertaken() bool {
 	if !a.overtaken {
 		return false
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// admitsSession reports whether the memory limit for sessions lets the client have the session that it asks for. An
+// sessionFitsMemoryLimit reports whether the memory limit for sessions lets the client have the session that it asks for. An
 // existing session is never refused. Beyond the limit, there is a reserve for addresses that ask for few sessions, and
 // a further reserve for operators.
-func (a *Admitter) admitsSession(req *wire.ConnectRequest, who *identity.Client) bool {
+func (a *Admitter) sessionFitsMemoryLimit(req *wire.ConnectRequest, who *identity.Client) bool {
 	limit := a.opt.SessionsBytesMax
 	if req.SessionID != 0 || limit == 0 {
 		return true
@@ -23,7 +23,7 @@ func (a *Admitter) admitsSession(req *wire.ConnectRequest, who *identity.Client)
 	if bytes <= limit/2 {
 		return true
 	}
-	askedForFew := a.sessionRequests.add(who.Address(), a.host.Now())
+	askedForFew := a.sessionRequests.countAndCheckAllowance(who.Address(), a.host.Now())
 	if bytes <= limit {
 		return true
 	}
@@ -51,8 +51,8 @@ const (
 	sessionRequestsMax       = 4096 // the most addresses that are counted
 )
 
-// add counts a request, and reports whether the address is still within its allowance.
-func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
+// countAndCheckAllowance counts a request, and reports whether the address is still within its allowance.
+func (n *sessionRequests) countAndCheckAllowance(address string, now time.Duration) (few bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.counts == nil || now-n.since >= sessionRequestsPeriod {
@@ -73,9 +73,9 @@ func (n *sessionRequests) add(address string, now time.Duration) (few bool) {
 	return n.counts[address] <= sessionRequestsAllowance
 }
 
-// SessionRequests returns how many new sessions each address has asked for lately. Requests count only while the
+// NewSessionCountsByAddress returns how many new sessions each address has asked for lately. Requests count only while the
 // sessions use more than half of their memory limit.
-func (a *Admitter) SessionRequests() map[string]int {
+func (a *Admitter) NewSessionCountsByAddress() map[string]int {
 	n := &a.sessionRequests
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -22,9 +22,9 @@ type accessState struct {
 // Rules returns the access rules in force; nil for none.
 func (c *Client) Rules() *access.Rules { return c.authorizer.Rules() }
 
-// Guard returns the guard that applies the current rules to the client, after clearing any refusal that the guard still
+// RefreshAccessGuard returns the guard that applies the current rules to the client, after clearing any refusal that the guard still
 // holds. It returns nil if no rule applies to the client.
-func (c *Client) Guard() *access.Guard {
+func (c *Client) RefreshAccessGuard() *access.Guard {
 	if rules := c.authorizer.Rules(); rules != c.access.rules {
 		c.access.rules = rules
 		c.reader.Guard = c.newGuard(rules)
@@ -105,7 +105,7 @@ func (c *Client) MaySee(ev *tree.Event) bool {
 	if !ev.Readable(c.reader.Identities) {
 		return false
 	}
-	allowed := c.Guard().Allows([]byte(ev.Path), access.Read)
+	allowed := c.RefreshAccessGuard().Allows([]byte(ev.Path), access.Read)
 	c.LogWithheldEvents()
 	return allowed
 }

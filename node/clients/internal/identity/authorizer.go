@@ -35,9 +35,9 @@ func (a *Authorizer) admit(need auth.Action, from *auth.Connection, ids []tree.I
 	return gate.Admit(need, from, ids)
 }
 
-// Admit returns nil if a client without a login may do what the given auth.Action describes. Otherwise it logs and
+// AuthorizeAnonymous returns nil if a client without a login may do what the given auth.Action describes. Otherwise it logs and
 // returns the refusal.
-func (a *Authorizer) Admit(need auth.Action, from *auth.Connection, remote string) *auth.RefusalError {
+func (a *Authorizer) AuthorizeAnonymous(need auth.Action, from *auth.Connection, remote string) *auth.RefusalError {
 	return a.logRefusal(a.admit(need, from, nil), remote)
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// SetBackupToken records whether the client has proved a token that may copy the data.
-func (c *Client) SetBackupToken(valid bool) { c.hasToken = valid }
+// SetHasBackupToken records whether the client has proved a token that may copy the data.
+func (c *Client) SetHasBackupToken(valid bool) { c.hasToken = valid }
 
 // CheckBackupAccess returns the error with which a wire.OpCopy is refused, or wire.OK. The first result is set if the client has its
 // right only because of where it runs.
@@ -26,9 +26,9 @@ func (c *Client) CheckBackupAccess(peersEncrypt bool) (byAddress bool, code wire
 	return byAddress, wire.OK
 }
 
-// isForBackup reports whether a command needs this request to copy the data, or to keep its lease. The right to copy suffices
+// isPermittedBackupRequest reports whether a command needs this request to copy the data, or to keep its lease. The right to copy suffices
 // for that, also where clients must log in.
-func (c *Client) isForBackup(op wire.OpCode, body []byte) bool {
+func (c *Client) isPermittedBackupRequest(op wire.OpCode, body []byte) bool {
 	mayCopy := c.hasToken || c.backsUp
 	switch op {
 	case wire.OpCreate2, wire.OpExists, wire.OpGetData:

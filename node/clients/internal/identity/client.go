@@ -23,7 +23,7 @@ type Client struct {
 	sasl     auth.Login
 	admitted bool // authentication is not enforced, or has succeeded
 	backsUp  bool // it has logged in as one of the users for backups
-	hasToken bool // see SetBackupToken
+	hasToken bool // see SetHasBackupToken
 	access   accessState
 
 	command  bool // it claims to be one of zabkeeper's commands for operators
@@ -82,11 +82,11 @@ func (c *Client) Require(need auth.Action) *auth.RefusalError {
 	return c.authorizer.logRefusal(c.authorizer.admit(need, &c.from, c.list), c.remote)
 }
 
-// LoggedIn reports whether the client has all logins that the server demands.
-func (c *Client) LoggedIn() bool { return c.admitted || c.May(auth.UseTree) }
+// HasRequiredLogins reports whether the client has all logins that the server demands.
+func (c *Client) HasRequiredLogins() bool { return c.admitted || c.May(auth.UseTree) }
 
-// CheckRequest returns the error with which a request is refused before its body is checked, or wire.OK.
-func (c *Client) CheckRequest(op wire.OpCode, body []byte) wire.ErrorCode {
+// AuthorizeRequest returns the error with which a request is refused before its body is checked, or wire.OK.
+func (c *Client) AuthorizeRequest(op wire.OpCode, body []byte) wire.ErrorCode {
 	if c.admitted && !c.hidden && !c.readOnly && !c.backsUp {
 		return wire.OK
 	}
@@ -97,14 +97,14 @@ func (c *Client) checkRestricted(op wire.OpCode, body []byte) wire.ErrorCode {
 	if op == wire.OpAuth || op == wire.OpSASL {
 		return wire.OK
 	}
-	if !c.admitted && !c.isForBackup(op, body) && c.Require(auth.UseTree) != nil {
+	if !c.admitted && !c.isPermittedBackupRequest(op, body) && c.Require(auth.UseTree) != nil {
 		return wire.ErrSessionClosedRequireSASLAuth
 	}
 	alwaysAllowed := op == wire.OpPing || op == wire.OpCloseSession
-	if c.hidden && !alwaysAllowed && !c.isForBackup(op, body) && c.Require(auth.Manage) != nil {
+	if c.hidden && !alwaysAllowed && !c.isPermittedBackupRequest(op, body) && c.Require(auth.Manage) != nil {
 		return wire.ErrNoAuth
 	}
-	if c.readOnly && refusedReadOnly(op) {
+	if c.readOnly && isRefusedInReadOnlyMode(op) {
 		return wire.ErrNotReadOnly
 	}
 	if class := op.Class(); c.backsUp && !alwaysAllowed && (class == wire.ClassWrite || class == wire.ClassReconfig) {
@@ -114,8 +114,8 @@ func (c *Client) checkRestricted(op wire.OpCode, body []byte) wire.ErrorCode {
 	return wire.OK
 }
 
-// refusedReadOnly reports whether a server without a leader refuses this operation.
-func refusedReadOnly(op wire.OpCode) bool {
+// isRefusedInReadOnlyMode reports whether a server without a leader refuses this operation.
+func isRefusedInReadOnlyMode(op wire.OpCode) bool {
 	switch op.Class() {
 	case wire.ClassWrite:
 		return op != wire.OpCloseSession
@@ -142,8 +142,8 @@ func refusalText(refusal *auth.RefusalError, from *auth.Connection) string {
 	}
 }
 
-// Users returns the client's identities without hashes of passwords.
-func (c *Client) Users() (users []wire.ID) {
+// RedactedIdentities returns the client's identities without hashes of passwords.
+func (c *Client) RedactedIdentities() (users []wire.ID) {
 	for _, id := range c.list {
 		if id.Scheme == tree.SchemeAnyUser {
 			continue
@@ -159,5 +159,5 @@ func (c *Client) Users() (users []wire.ID) {
 
 // AuditActor returns the client as the audit log names it.
 func (c *Client) AuditActor() audittrail.Actor {
-	return audittrail.Actor{Session: c.reader.Session, Users: c.Users(), Address: c.from.Address}
+	return audittrail.Actor{Session: c.reader.Session, Users: c.RedactedIdentities(), Address: c.from.Address}
 }

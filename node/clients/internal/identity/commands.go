@@ -12,16 +12,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// AuthorizeAdmin returns an error unless a client with these credentials may use the admin commands for the whole server. The
+// AuthorizeAdminOrRootOwner returns an error unless a client with these credentials may use the admin commands for the whole server. The
 // client must be an operator, or else own the root znode and have the given permissions on all znodes. If access rules
 // are enforced, it must be an operator.
-func (a *Authorizer) AuthorizeAdmin(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
+func (a *Authorizer) AuthorizeAdminOrRootOwner(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
 	ids, err := a.providers.Identify(scheme, credentials, from)
 	if err != nil {
 		a.logFailedLogin(remote, err)
 		return err
 	}
-	if refusal := a.checkCommandAccess(from, ids); refusal != nil {
+	if refusal := a.checkRequiredLogin(from, ids); refusal != nil {
 		return a.logRefusal(refusal, remote)
 	}
 	switch {
@@ -35,7 +35,7 @@ func (a *Authorizer) AuthorizeAdmin(scheme string, credentials []byte, from *aut
 	return nil
 }
 
-func (a *Authorizer) checkCommandAccess(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
+func (a *Authorizer) checkRequiredLogin(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
 	// Exempt the super user from the required logins. A request carries only one login, so it cannot also have a SASL
 	// login.
 	if auth.IsSuperUser(ids) {
@@ -44,15 +44,15 @@ func (a *Authorizer) checkCommandAccess(from *auth.Connection, ids []tree.Identi
 	return a.admit(auth.UseTree, from, ids)
 }
 
-// AuthorizeCommand returns an error if the access rules keep a client with these credentials from an admin command that concerns all
+// CheckCommandRules returns an error if the access rules keep a client with these credentials from an admin command that concerns all
 // znodes.
-func (a *Authorizer) AuthorizeCommand(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
+func (a *Authorizer) CheckCommandRules(name, scheme string, credentials []byte, from *auth.Connection, remote string) error {
 	verdict, hasRules := a.Rules().WholeTree()
 	if !hasRules {
 		return nil
 	}
 	ids, err := a.providers.Identify(scheme, credentials, from)
-	switch refusal := a.checkCommandAccess(from, ids); {
+	switch refusal := a.checkRequiredLogin(from, ids); {
 	case err != nil:
 		if scheme != "" {
 			a.logFailedLogin(remote, err)
@@ -67,12 +67,12 @@ func (a *Authorizer) AuthorizeCommand(name, scheme string, credentials []byte, f
 	if scheme != "ip" {
 		ids = append([]tree.Identity{{Scheme: "ip", ID: from.Address}}, ids...)
 	}
-	return a.refuseWholeTree(verdict, err, redactedNames(ids), clientlog.Request{Client: remote, Operation: name})
+	return a.refuseUnlessDryRun(verdict, err, redactedNames(ids), clientlog.Request{Client: remote, Operation: name})
 }
 
-// refuseWholeTree counts and logs the refusal of a command that concerns all znodes. It returns the given error, or nil
+// refuseUnlessDryRun counts and logs the refusal of a command that concerns all znodes. It returns the given error, or nil
 // if the rules are in dry-run mode (trial = true).
-func (a *Authorizer) refuseWholeTree(verdict access.Refusal, cause error, who string, first clientlog.Request) error {
+func (a *Authorizer) refuseUnlessDryRun(verdict access.Refusal, cause error, who string, first clientlog.Request) error {
 	a.reportRefusal(verdict, who, first)
 	if verdict.Trial {
 		return nil
@@ -102,15 +102,15 @@ func (a *Authorizer) logFailedLogin(remote string, err error) {
 	a.log.LogRefusal(clientlog.AdminLoginFailed, remote, clientlog.Details{Cause: fmt.Errorf("%.100s", err.Error())})
 }
 
-// AuthorizeFourLetterWord is Authorizer.AuthorizeCommand for a four-letter word.
-func (c *Client) AuthorizeFourLetterWord(word string) error {
+// CheckFourLetterWordRules is Authorizer.CheckCommandRules for a four-letter word.
+func (c *Client) CheckFourLetterWordRules(word string) error {
 	verdict, hasRules := c.authorizer.Rules().WholeTree()
 	refusal := c.authorizer.admit(auth.Manage, &c.from, c.list)
 	if !hasRules || refusal == nil {
 		return nil
 	}
 	first := clientlog.Request{Client: c.remote, Operation: word}
-	return c.authorizer.refuseWholeTree(verdict, errors.New(refusalText(refusal, &c.from)), c.IdentityNames(), first)
+	return c.authorizer.refuseUnlessDryRun(verdict, errors.New(refusalText(refusal, &c.from)), c.IdentityNames(), first)
 }
 
 // PathRedactor decides which parts of a path a client may see in the reply to a four-letter word. Such a client has no login.
@@ -152,9 +152,9 @@ func (v PathRedactor) RedactPath(path string) string {
 	return clientlog.PrintablePath(path)
 }
 
-// PathVisibility returns a function that reports whether the client may list every ancestor of a path, by the ACLs and the access
+// VisiblePathFilter returns a function that reports whether the client may list every ancestor of a path, by the ACLs and the access
 // rules. That function locks the state, logs no refusal, and can be used without the connection's lock.
-func (c *Client) PathVisibility() func(path string) bool {
+func (c *Client) VisiblePathFilter() func(path string) bool {
 	v, guard := c.PathRedactor(), c.newGuard(c.authorizer.Rules())
 	known := map[string]bool{}
 	mayList := func(dir string) bool {

@@ -17,7 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Programs that were written against 0.6.0 call AuthorizeAdmin without AuthorizeCommand.
+// Programs that were written against 0.6.0 call AuthorizeAdminOrRootOwner without CheckCommandRules.
 func TestGovernIgnoresOwnersUnderRulesInForce(t *testing.T) {
 	for trial, want := range map[bool]error{false: errOnlyOperators, true: auth.ErrNotOwner} {
 		current := new(policy.Current)
@@ -27,7 +27,7 @@ func TestGovernIgnoresOwnersUnderRulesInForce(t *testing.T) {
 		log := clientlog.New(new(zerolog.Nop()), new(counters.Counters), func() time.Duration { return 0 })
 		authorizer := NewAuthorizer(providers, nil, 0, state.New(replica.NewState()), log, nil)
 
-		err = authorizer.AuthorizeAdmin("digest", []byte("app:secret"), &auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", wire.PermRead)
+		err = authorizer.AuthorizeAdminOrRootOwner("digest", []byte("app:secret"), &auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", wire.PermRead)
 		require.ErrorIs(t, err, want)
 	}
 }

@@ -19,18 +19,18 @@ func login(user string) []byte {
 
 func TestCheckFollowsLoginsAndTheMode(t *testing.T) {
 	who := identitytest.NewServer(t, auth.Options{Enforce: []string{"digest"}}).Client()
-	require.Equal(t, wire.ErrSessionClosedRequireSASLAuth, who.CheckRequest(wire.OpGetData, nil))
-	require.Equal(t, wire.OK, who.CheckRequest(wire.OpAuth, nil))
+	require.Equal(t, wire.ErrSessionClosedRequireSASLAuth, who.AuthorizeRequest(wire.OpGetData, nil))
+	require.Equal(t, wire.OK, who.AuthorizeRequest(wire.OpAuth, nil))
 	who.Authenticate(login("app"))
-	require.Equal(t, wire.OK, who.CheckRequest(wire.OpSetData, nil))
+	require.Equal(t, wire.OK, who.AuthorizeRequest(wire.OpSetData, nil))
 
 	who.SetConnectInfo(false, state.ReadOnly)
-	require.Equal(t, wire.OK, who.CheckRequest(wire.OpGetData, nil))
-	require.Equal(t, wire.ErrNotReadOnly, who.CheckRequest(wire.OpSetData, nil))
+	require.Equal(t, wire.OK, who.AuthorizeRequest(wire.OpGetData, nil))
+	require.Equal(t, wire.ErrNotReadOnly, who.AuthorizeRequest(wire.OpSetData, nil))
 
 	who.SetConnectInfo(true, state.Hidden)
-	require.Equal(t, wire.OK, who.CheckRequest(wire.OpPing, nil))
-	require.Equal(t, wire.ErrNoAuth, who.CheckRequest(wire.OpGetData, nil), "saying that it is a command makes no client an operator")
+	require.Equal(t, wire.OK, who.AuthorizeRequest(wire.OpPing, nil))
+	require.Equal(t, wire.ErrNoAuth, who.AuthorizeRequest(wire.OpGetData, nil), "saying that it is a command makes no client an operator")
 }
 
 func TestAFailedLoginAddsNothingAndIsCounted(t *testing.T) {
@@ -42,6 +42,6 @@ func TestAFailedLoginAddsNothingAndIsCounted(t *testing.T) {
 	}
 	require.Equal(t, wire.ErrAuthFailed, code)
 	require.LessOrEqual(t, len(who.Identities()), tree.IdentitiesMax)
-	require.Equal(t, wire.ID{Scheme: "digest", ID: "user0"}, who.Users()[1])
+	require.Equal(t, wire.ID{Scheme: "digest", ID: "user0"}, who.RedactedIdentities()[1])
 	require.EqualValues(t, 1, s.Log.Counters().AuthFailed.Load())
 }

@@ -32,7 +32,7 @@ func (c *Client) addIdentities(ids []tree.Identity) error {
 	c.reader.Identities = encoded
 	c.resetGuard()
 	c.admitted = c.authorizer.providers.SatisfiesRequiredAuth(all)
-	c.backsUp = auth.IsBackupUser(c.authorizer.providers.Policy(), all)
+	c.backsUp = auth.IsBackupOnlyUser(c.authorizer.providers.Policy(), all)
 	return nil
 }
 
@@ -154,9 +154,9 @@ func (c *Client) LogInAsAdmin(scheme string, credentials []byte, probing bool) e
 	return refusal
 }
 
-// IsLoginRevoked reports whether a change of the policy has taken the client's login away; see auth.IsLoginRevoked.
+// IsLoginRevoked reports whether a change of the policy has taken the client's login away; see auth.IsLoginRevokedOrRoleChanged.
 func (c *Client) IsLoginRevoked(before, now *policy.Policy) bool {
-	return auth.IsLoginRevoked(before, now, &c.sasl, c.list)
+	return auth.IsLoginRevokedOrRoleChanged(before, now, &c.sasl, c.list)
 }
 
 // LogOutdatedPassword logs a client that has logged in with another password than its user's current one.

@@ -31,12 +31,12 @@ func (f *ForbiddenWrite) OperationIndex() int32 { return f.step }
 // DependsOnExistence reports whether the result depends on whether the znode exists.
 func (f *ForbiddenWrite) DependsOnExistence() bool { return f.mayExist }
 
-// CheckWrite applies the access rules to a well-formed write. It returns nil if the write simply proceeds: either no
+// CheckWriteAccessRules applies the access rules to a well-formed write. It returns nil if the write simply proceeds: either no
 // rule objects, or only a dry-run rule does and its objection does not depend on the tree. It logs a refusal at once,
-// unless the outcome depends on whether the znode exists; FinishForbiddenWrite then logs it. For the function 'exists', see
+// unless the outcome depends on whether the znode exists; ReportForbiddenWrite then logs it. For the function 'exists', see
 // tree.CheckAccess.
-func (c *Client) CheckWrite(code wire.OpCode, body []byte, exists func(path []byte) bool) *ForbiddenWrite {
-	guard := c.Guard()
+func (c *Client) CheckWriteAccessRules(code wire.OpCode, body []byte, exists func(path []byte) bool) *ForbiddenWrite {
+	guard := c.RefreshAccessGuard()
 	if guard == nil {
 		return nil
 	}
@@ -59,10 +59,10 @@ func (c *Client) CheckWrite(code wire.OpCode, body []byte, exists func(path []by
 	return f
 }
 
-// FinishForbiddenWrite finishes the logging of a forbidden write, once all earlier requests are answered. The argument 'found' tells
+// ReportForbiddenWrite finishes the logging of a forbidden write, once all earlier requests are answered. The argument 'found' tells
 // whether its znode existed. It returns true if the write does not count as refused, and the client just gets
 // ErrNodeExists.
-func (c *Client) FinishForbiddenWrite(f *ForbiddenWrite, found bool) (exists bool) {
+func (c *Client) ReportForbiddenWrite(f *ForbiddenWrite, found bool) (exists bool) {
 	if f.mayExist && found {
 		return true
 	}
@@ -78,7 +78,7 @@ func (c *Client) FinishForbiddenWrite(f *ForbiddenWrite, found bool) (exists boo
 // ReportLateRefusal logs a createIfNotExists that the access rules object to only because its znode turned out to be
 // missing. It returns true if the audit log needs no other entry for the transaction.
 func (c *Client) ReportLateRefusal(txn *tree.Transaction, res *tree.Result) (audited bool) {
-	refusal, found := txn.LateRefusal(c.Guard(), res)
+	refusal, found := txn.LateRefusal(c.RefreshAccessGuard(), res)
 	if !found {
 		return false
 	}

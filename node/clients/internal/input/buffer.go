@@ -67,9 +67,9 @@ func (in *Buffer) HasLongFrame() bool {
 	return in.need > PooledBytes || len(in.b) != PooledBytes
 }
 
-// FreeSpace returns the free part of the buffer, for the next bytes. If there is no buffer, it allocates one of ShortBytes
+// PrepareReadSpace returns the free part of the buffer, for the next bytes. If there is no buffer, it allocates one of ShortBytes
 // if the argument is true, and otherwise takes one from the pool.
-func (in *Buffer) FreeSpace(short bool) []byte {
+func (in *Buffer) PrepareReadSpace(short bool) []byte {
 	if in.start > 0 {
 		in.end = copy(in.b, in.b[in.start:in.end])
 		in.start = 0
@@ -93,7 +93,7 @@ func (in *Buffer) FreeSpace(short bool) []byte {
 	return in.b[in.end:]
 }
 
-// Received adds n bytes that were read into FreeSpace. An empty buffer returns to the pool.
+// Received adds n bytes that were read into PrepareReadSpace. An empty buffer returns to the pool.
 func (in *Buffer) Received(n int, err error) {
 	in.end += n
 	in.err = err

@@ -14,7 +14,7 @@ func TestBufferGrowsWithTheBytesThatArrive(t *testing.T) {
 	frame := wire.EndFrame(append(wire.BeginFrame(nil), make([]byte, length)...), 0)
 	var in Buffer
 	for received := 0; received < len(frame); {
-		n := copy(in.FreeSpace(true), frame[received:min(len(frame), received+1000)])
+		n := copy(in.PrepareReadSpace(true), frame[received:min(len(frame), received+1000)])
 		in.Received(n, nil)
 		received += n
 		payload, ok := in.PeekFrame(length)
@@ -25,7 +25,7 @@ func TestBufferGrowsWithTheBytesThatArrive(t *testing.T) {
 	_, ok := in.PeekFrame(length - 1)
 	require.False(t, ok)
 	in.Skip(in.FrameLength())
-	in.FreeSpace(false)
+	in.PrepareReadSpace(false)
 	in.Received(0, nil)
 	require.Zero(t, in.Size(), "an idle connection holds no memory")
 }

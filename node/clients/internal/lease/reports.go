@@ -36,7 +36,7 @@ func (r *SessionReports) Add(round uint64, at time.Duration) {
 
 // Confirm notes that a leader has granted the rounds up to this one.
 func (r *SessionReports) Confirm(round uint64, now time.Duration) {
-	at, found := takeReports(&r.unconfirmed, round)
+	at, found := removeReportsUpTo(&r.unconfirmed, round)
 	if found {
 		r.confirmed = at
 		r.confirmedAt = now
@@ -45,7 +45,7 @@ func (r *SessionReports) Confirm(round uint64, now time.Duration) {
 
 // NoteApplied notes that this server has applied the read indexes of the rounds up to this one.
 func (r *SessionReports) NoteApplied(round uint64) {
-	at, found := takeReports(&r.pending, round)
+	at, found := removeReportsUpTo(&r.pending, round)
 	if found {
 		r.reached = at
 	}
@@ -56,8 +56,8 @@ func (r *SessionReports) Overdue(now, limit time.Duration) bool {
 	return len(r.pending) > 0 && now-r.pending[0].at >= limit
 }
 
-// takeReports removes the reports up to a round from a list, and returns the time of the newest.
-func takeReports(list *[]report, round uint64) (newest time.Duration, found bool) {
+// removeReportsUpTo removes the reports up to a round from a list, and returns the time of the newest.
+func removeReportsUpTo(list *[]report, round uint64) (newest time.Duration, found bool) {
 	n := 0
 	for n < len(*list) && (*list)[n].round <= round {
 		newest = (*list)[n].at

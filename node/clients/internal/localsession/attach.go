@@ -58,7 +58,7 @@ func (l *Table[C]) create(c C, created *tree.Session, mode state.Mode) Outcome {
 		timeout:  time.Duration(created.TimeoutMs) * time.Millisecond,
 	}
 	s.began = l.state.Applied()
-	added := l.add(s, mode, l.host.Now())
+	added := l.addIfServing(s, mode, l.host.Now())
 	if !added {
 		return Elsewhere
 	}
@@ -88,8 +88,8 @@ func (l *Table[C]) newID(mode state.Mode) uint64 {
 	}
 }
 
-// add stores a session. It returns false if the table is full or the mode has changed.
-func (l *Table[C]) add(s *session[C], mode state.Mode, now time.Duration) bool {
+// addIfServing stores a session. It returns false if the table is full or the mode has changed.
+func (l *Table[C]) addIfServing(s *session[C], mode state.Mode, now time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	current := l.state.ServingState().State()
@@ -110,10 +110,10 @@ func (l *Table[C]) add(s *session[C], mode state.Mode, now time.Duration) bool {
 // takeOver moves a session to a connection, and closes the one that had it.
 func (l *Table[C]) takeOver(c C, wanted *tree.Session, wake func()) Outcome {
 	var none C
-	outcome, old := l.move(c, wanted, wake)
+	outcome, old := l.tryTakeOver(c, wanted, wake)
 	for old != none {
 		l.close(old)
-		outcome, old = l.move(c, wanted, wake)
+		outcome, old = l.tryTakeOver(c, wanted, wake)
 	}
 	// A session of a read-only server exists on no other server, so it has ended. But a global session that came from a
 	// ZooKeeper may have the same bits in its id.
@@ -123,9 +123,9 @@ func (l *Table[C]) takeOver(c C, wanted *tree.Session, wake func()) Outcome {
 	return outcome
 }
 
-// move is one attempt of takeOver. If it returns the session's old connection, the caller must close that connection
+// tryTakeOver is one attempt of takeOver. If it returns the session's old connection, the caller must close that connection
 // and call move again. The new connection then waits until the writes of the old one are applied.
-func (l *Table[C]) move(c C, wanted *tree.Session, wake func()) (_ Outcome, old C) {
+func (l *Table[C]) tryTakeOver(c C, wanted *tree.Session, wake func()) (_ Outcome, old C) {
 	var none C
 	l.mu.Lock()
 	defer l.mu.Unlock()

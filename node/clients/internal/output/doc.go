@@ -8,5 +8,5 @@
 //     Memory reports an overflow, and the caller must drop some output.
 //   - Small buffers do not count, unless they were filled with a permit. So the usual request touches nothing that
 //     connections share.
-//   - The caller guards an Output with a lock. Only Output.Memory and Output.HasSources may be called without it.
+//   - The caller guards an Output with a lock. Only Output.RetainedBytes and Output.HasSources may be called without it.
 package output

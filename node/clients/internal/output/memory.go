@@ -77,8 +77,8 @@ var buffers = sync.Pool{New: func() any { b := make([]byte, 0, bufferBytes); ret
 // TakeBuffer returns an empty buffer.
 func TakeBuffer() []byte { return (*buffers.Get().(*[]byte))[:0] }
 
-// Recycle takes back a buffer, which may be nil.
-func Recycle(b []byte) {
+// RecycleBuffer takes back a buffer, which may be nil.
+func RecycleBuffer(b []byte) {
 	if b != nil && cap(b) <= BufferBytesMax {
 		b = b[:0]
 		buffers.Put(&b)

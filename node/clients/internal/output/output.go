@@ -74,8 +74,8 @@ func (o *Output) Len() int { return o.closed.length + len(o.buf) }
 // ReplyBytes returns the part of Len that is replies.
 func (o *Output) ReplyBytes() int { return o.closed.replies + len(o.buf) - o.bufEvents }
 
-// Memory returns the bytes that the output keeps alive, as of the last UpdateMemoryUsage.
-func (o *Output) Memory() int64 { return o.counted.Load() + o.pinned.Load() }
+// RetainedBytes returns the bytes that the output keeps alive, as of the last UpdateMemoryUsage.
+func (o *Output) RetainedBytes() int64 { return o.counted.Load() + o.pinned.Load() }
 
 // Write adds the reply to a four-letter word or to a connect request.
 func (o *Output) Write(b []byte) {
@@ -87,7 +87,7 @@ func (o *Output) Write(b []byte) {
 // the buffer. If many clients get the same events, the event loop would have to copy all their buffers at once.
 func (o *Output) AddEvents(frames []byte) {
 	if len(o.buf)+len(frames) > BufferBytesMax {
-		o.closeBuffer()
+		o.queueOpenBuffer()
 	}
 	o.Write(frames)
 	o.bufEvents += len(frames)
@@ -128,19 +128,19 @@ func (o *Output) openBuffer() {
 }
 
 func (o *Output) push(p piece) {
-	o.closeBuffer()
+	o.queueOpenBuffer()
 	o.pieces = append(o.pieces, p)
 	o.closed.add(p.sizes, 1)
 }
 
-func (o *Output) closeBuffer() {
+func (o *Output) queueOpenBuffer() {
 	if len(o.buf) > 0 {
-		o.pieces = append(o.pieces, o.takeBuffer())
+		o.pieces = append(o.pieces, o.sealBuffer())
 	}
 }
 
-// takeBuffer turns the open buffer into a piece.
-func (o *Output) takeBuffer() piece {
+// sealBuffer turns the open buffer into a piece.
+func (o *Output) sealBuffer() piece {
 	n := len(o.buf)
 	p := piece{length: n, replies: n - o.bufEvents, own: n, events: o.bufEvents, bytes: o.buf}
 	o.closed.add(p.sizes, 1)
@@ -182,10 +182,10 @@ func (o *Output) pin(p *piece, s *Shared) {
 // SourceIsNext reports whether Next must encode events.
 func (o *Output) SourceIsNext() bool { return len(o.pieces) > 0 && o.pieces[0].source != nil }
 
-// Next returns the next bytes for the socket. They may be empty if they come from a Source. Call Next only if Len is
+// NextBytesToSend returns the next bytes for the socket. They may be empty if they come from a Source. Call Next only if Len is
 // positive. Then call NoteSent with the number of bytes that the socket has taken at once. If those were not all, call
 // NoteRestSent when it has taken the rest.
-func (o *Output) Next() []byte {
+func (o *Output) NextBytesToSend() []byte {
 	switch {
 	case o.SourceIsNext():
 		b, done := o.pieces[0].source.Next(slices.Grow(TakeBuffer(), BufferBytesMax))
@@ -197,7 +197,7 @@ func (o *Output) Next() []byte {
 	case len(o.pieces) > 0:
 		o.sending = o.pop()
 	default:
-		o.sending = o.takeBuffer()
+		o.sending = o.sealBuffer()
 	}
 	if len(o.sending.bytes) > 0 {
 		o.sends++
@@ -233,7 +233,7 @@ func (o *Output) NoteSent(n int) (all bool) {
 		return false
 	}
 	if p.pins == nil {
-		Recycle(p.bytes)
+		RecycleBuffer(p.bytes)
 	}
 	o.NoteRestSent()
 	return true
@@ -281,7 +281,7 @@ func (o *Output) ChargeTo(pool budget.Pool, replyBytes int) {
 
 func (o *Output) moveChargeTo(pool budget.Pool) {
 	if pool != o.pool {
-		o.charge(0)
+		o.setChargedBytes(0)
 		o.pool = pool
 	}
 }
@@ -317,10 +317,10 @@ func (o *Output) UpdateMemoryUsage() {
 		// wait.
 		replies = min(replies, o.ReplyBytes())
 	}
-	o.charge(min(int64(replies), int64(o.longestWithPermit)+o.memory.maxChargePerConn()))
+	o.setChargedBytes(min(int64(replies), int64(o.longestWithPermit)+o.memory.maxChargePerConn()))
 }
 
-func (o *Output) charge(bytes int64) {
+func (o *Output) setChargedBytes(bytes int64) {
 	if bytes != o.charged {
 		o.memory.budget.Charge(o.pool, bytes-o.charged)
 		o.charged = bytes

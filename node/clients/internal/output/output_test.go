@@ -19,7 +19,7 @@ func newOutput(m *Memory) *Output {
 
 func addReply(o *Output, bodyBytes int) {
 	reply := o.BeginReply(wire.ReplyHeader{Xid: 1})
-	reply.Set(append(reply.Buffer(), make([]byte, bodyBytes)...))
+	reply.SetBuffer(append(reply.Buffer(), make([]byte, bodyBytes)...))
 	reply.End()
 	o.UpdateMemoryUsage()
 }
@@ -27,7 +27,7 @@ func addReply(o *Output, bodyBytes int) {
 // drain returns all bytes. The socket accepts only the first half of each piece at once.
 func drain(o *Output) (sent []byte) {
 	for o.Len() > 0 {
-		b := o.Next()
+		b := o.NextBytesToSend()
 		sent = append(sent, b...)
 		if !o.NoteSent(len(b) / 2) {
 			o.NoteRestSent()
@@ -54,7 +54,7 @@ func TestBytesLeaveInOrder(t *testing.T) {
 	o.BeginReply(wire.ReplyHeader{Xid: 1}).Discard()
 	o.BeginReply(wire.ReplyHeader{Xid: 2}).EndWithSharedBody([]byte("shared"), SharedReply(6))
 	failed := o.BeginReply(wire.ReplyHeader{Xid: 3})
-	failed.Set(append(failed.Buffer(), "secret"...))
+	failed.SetBuffer(append(failed.Buffer(), "secret"...))
 	failed.Fail(wire.ErrNoAuth)
 	failed.End()
 	require.Equal(t, 2*headersBytes+6, o.ReplyBytes())
@@ -85,7 +85,7 @@ func TestOneConnectionCannotTakeTheBudget(t *testing.T) {
 	o := newOutput(m)
 	addReply(o, testLimit/4*3)
 	require.False(t, m.Budget().HalfFull())
-	require.GreaterOrEqual(t, o.Memory(), int64(testLimit/4*3))
+	require.GreaterOrEqual(t, o.RetainedBytes(), int64(testLimit/4*3))
 	o.Drop()
 	require.Zero(t, m.Bytes())
 	require.True(t, m.Budget().Idle())
@@ -121,7 +121,7 @@ func TestMemoryOfLongRepliesIsFreedOneByOne(t *testing.T) {
 	for range 4 {
 		addReply(o, 1<<20)
 	}
-	require.True(t, o.NoteSent(len(o.Next())))
+	require.True(t, o.NoteSent(len(o.NextBytesToSend())))
 	o.UpdateMemoryUsage()
 	require.InDelta(t, 3<<20, m.Bytes(), 1<<19)
 }

@@ -23,7 +23,7 @@ const appendBytesMax = 512 << 10
 // BeginReply begins a reply.
 func (o *Output) BeginReply(header wire.ReplyHeader) Reply {
 	if len(o.buf) >= appendBytesMax {
-		o.closeBuffer()
+		o.queueOpenBuffer()
 	}
 	o.openBuffer()
 	start := len(o.buf)
@@ -42,11 +42,11 @@ func (o *Output) GrowForWriteReplies(writes int) {
 	}
 }
 
-// Buffer returns the slice to which the body is appended. Pass the result to Set.
+// Buffer returns the slice to which the body is appended. Pass the result to SetBuffer.
 func (r Reply) Buffer() []byte { return r.o.buf }
 
-// Set stores the result of appending to Buffer.
-func (r Reply) Set(b []byte) { r.o.buf = b }
+// SetBuffer stores the result of appending to Buffer.
+func (r Reply) SetBuffer(b []byte) { r.o.buf = b }
 
 // Body returns the body so far.
 func (r Reply) Body() []byte { return r.o.buf[r.start+headersBytes:] }
@@ -72,7 +72,7 @@ func (r Reply) Discard() {
 	// Give up the empty buffer. A first attempt at a read may have enlarged it, and thousands of connections may be
 	// waiting with such buffers.
 	if r.start == 0 {
-		Recycle(r.o.buf)
+		RecycleBuffer(r.o.buf)
 		r.o.buf = nil
 	}
 }

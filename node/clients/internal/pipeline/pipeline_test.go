@@ -14,7 +14,7 @@ func TestQueueFreesItsMemoryAlthoughItIsNeverEmpty(t *testing.T) {
 	q.Push(&Request{})
 	for range 100_000 {
 		q.Push(&Request{})
-		q.NextWrite()
+		q.AdvanceToUnsubmittedWrite()
 		q.Pop()
 	}
 	require.LessOrEqual(t, cap(q.items), 2000)
@@ -48,11 +48,11 @@ func TestWhenALaterWriteMayBeSubmitted(t *testing.T) {
 			q.Push(new(requests[letter]))
 		}
 		lookups := 0
-		for r := q.NextWrite(); r != nil; r = q.NextWrite() {
+		for r := q.AdvanceToUnsubmittedWrite(); r != nil; r = q.AdvanceToUnsubmittedWrite() {
 			for ; q.NeedsReplyLength(); lookups++ {
 				q.SetReplyLength(lengths[q.FirstWithUnknownReplyLength().Op])
 			}
-			if !q.MaySubmit(reached) {
+			if !q.MaySubmitNextWrite(reached) {
 				break
 			}
 			r.Submitted = true

@@ -71,7 +71,7 @@ func (q *Queue) Push(r *Request) {
 	}
 }
 
-// PushSubmitted adds a write that was submitted at once, because AllSubmitted and MaySubmit held.
+// PushSubmitted adds a write that was submitted at once, because AllSubmitted and MaySubmitNextWrite held.
 func (q *Queue) PushSubmitted(r *Request) {
 	q.items = append(q.items, *r)
 	q.writes++
@@ -81,14 +81,14 @@ func (q *Queue) PushSubmitted(r *Request) {
 // AllSubmitted reports whether no write waits in the queue.
 func (q *Queue) AllSubmitted() bool { return q.submittedUpTo == len(q.items) }
 
-// NextWrite returns the oldest write that is not submitted, or nil. Call it after Push and Pop.
-func (q *Queue) NextWrite() *Request {
+// AdvanceToUnsubmittedWrite returns the oldest write that is not submitted, or nil. Call it after Push and Pop.
+func (q *Queue) AdvanceToUnsubmittedWrite() *Request {
 	for ; q.submittedUpTo < len(q.items); q.submittedUpTo++ {
 		r := &q.items[q.submittedUpTo]
 		if r.Kind == AfterCommit && !r.Submitted {
 			return r
 		}
-		q.count(r, 1)
+		q.adjustCounters(r, 1)
 	}
 	return nil
 }
@@ -99,7 +99,7 @@ func (q *Queue) DropBody(r *Request) {
 	r.Body = nil
 }
 
-func (q *Queue) count(r *Request, n int) {
+func (q *Queue) adjustCounters(r *Request, n int) {
 	if r.Kind == AfterCommit {
 		q.writes += n
 		return
@@ -112,10 +112,10 @@ func (q *Queue) count(r *Request, n int) {
 	}
 }
 
-// Pop removes the first request. NextWrite must have advanced past it.
+// Pop removes the first request. AdvanceToUnsubmittedWrite must have advanced past it.
 func (q *Queue) Pop() {
 	r := q.First()
-	q.count(r, -1)
+	q.adjustCounters(r, -1)
 	q.bytes -= len(r.Body)
 	if r.Kind == AfterReadIndex {
 		q.allSyncs--
@@ -148,9 +148,9 @@ const (
 	BetweenBytesMax    = 1 << 20
 )
 
-// MaySubmit reports whether the order of the requests allows the next write to be submitted now. The argument is the
+// MaySubmitNextWrite reports whether the order of the requests allows the next write to be submitted now. The argument is the
 // last completed round of read indexes.
-func (q *Queue) MaySubmit(reached uint64) bool {
+func (q *Queue) MaySubmitNextWrite(reached uint64) bool {
 	if q.submittedUpTo == q.head {
 		return true
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Read identifies a cached reply.
-type Read struct {
+// ReadKey identifies a cached reply.
+type ReadKey struct {
 	Op   wire.OpCode
 	Path string
 	Stat [wire.StatBytes]byte // as on the wire; every change of a znode's data or children changes it
@@ -66,16 +66,16 @@ func New(unreadBytesMax int64) *Cache {
 }
 
 // Find returns the reply to a read, or nil.
-func (c *Cache) Find(r *Read) *Reply {
+func (c *Cache) Find(r *ReadKey) *Reply {
 	if reply := c.validEntry(r); reply != nil && reply.Body != nil {
 		return reply
 	}
 	return nil
 }
 
-// Store records a long reply that a connection has encoded. The body is copied only for its second reader, because many long
+// StoreOnSecondRead records a long reply that a connection has encoded. The body is copied only for its second reader, because many long
 // replies have just one.
-func (c *Cache) Store(r *Read, body []byte) {
+func (c *Cache) StoreOnSecondRead(r *ReadKey, body []byte) {
 	reply := &Reply{stat: r.Stat}
 	if last := c.validEntry(r); last != nil {
 		if last.Body != nil {
@@ -90,7 +90,7 @@ func (c *Cache) Store(r *Read, body []byte) {
 }
 
 // validEntry returns the entry for a read, unless it is out of date.
-func (c *Cache) validEntry(r *Read) *Reply {
+func (c *Cache) validEntry(r *ReadKey) *Reply {
 	k := key{r.Op, r.Path}
 	c.mu.Lock()
 	defer c.mu.Unlock()

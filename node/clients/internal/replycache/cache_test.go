@@ -12,15 +12,15 @@ import (
 
 func TestTheSecondReaderSharesAReplyUntilItsZnodeChanges(t *testing.T) {
 	c := New(0)
-	read := &Read{Op: wire.OpGetData, Path: "/a"}
-	c.Store(read, []byte("body"))
+	read := &ReadKey{Op: wire.OpGetData, Path: "/a"}
+	c.StoreOnSecondRead(read, []byte("body"))
 	require.Nil(t, c.Find(read))
-	c.Store(read, []byte("body"))
+	c.StoreOnSecondRead(read, []byte("body"))
 	require.Equal(t, "body", string(c.Find(read).Body))
 	c.EvictUnused()
 	require.NotNil(t, c.Find(read))
 	c.EvictUnused()
-	require.Nil(t, c.Find(&Read{Op: wire.OpGetChildren, Path: "/a"}))
+	require.Nil(t, c.Find(&ReadKey{Op: wire.OpGetChildren, Path: "/a"}))
 	read.Stat[0]++
 	require.Nil(t, c.Find(read))
 	c.EvictUnused()
@@ -30,12 +30,12 @@ func TestTheSecondReaderSharesAReplyUntilItsZnodeChanges(t *testing.T) {
 func TestASecondPassOverManyZnodesStaysWithinTheLimit(t *testing.T) {
 	const limit, size = 1 << 20, 100 << 10
 	c := New(16 * limit)
-	var reads []*Read
+	var reads []*ReadKey
 	for i := range 100 {
-		reads = append(reads, &Read{Op: wire.OpGetData, Path: fmt.Sprint("/", i)})
+		reads = append(reads, &ReadKey{Op: wire.OpGetData, Path: fmt.Sprint("/", i)})
 	}
 	for _, read := range slices.Repeat(reads, 2) {
-		c.Store(read, make([]byte, size))
+		c.StoreOnSecondRead(read, make([]byte, size))
 	}
 	kept := 0
 	for _, generation := range []map[key]*Reply{c.newer, c.older} {

@@ -21,14 +21,14 @@ func StartGroup[C any](host worker.Host, count int, number func(C) uint64, serve
 	return g
 }
 
-// Add queues connections.
-func (g *Group[C]) Add(conns ...C) {
+// Enqueue queues connections.
+func (g *Group[C]) Enqueue(conns ...C) {
 	if len(g.senders) == 1 {
-		g.senders[0].Add(conns...)
+		g.senders[0].Enqueue(conns...)
 		return
 	}
 	for _, c := range conns {
-		g.senderOf(c).Add(c)
+		g.senderOf(c).Enqueue(c)
 	}
 }
 

@@ -31,8 +31,8 @@ func Start[C any](host worker.Host, serve func(C)) *Sender[C] {
 	return s
 }
 
-// Add queues connections.
-func (s *Sender[C]) Add(conns ...C) {
+// Enqueue queues connections.
+func (s *Sender[C]) Enqueue(conns ...C) {
 	s.mu.Lock()
 	s.queue = append(s.queue, conns...)
 	s.mu.Unlock()

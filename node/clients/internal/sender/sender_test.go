@@ -20,9 +20,9 @@ func TestConnectionsAreServedInOrderUntilTheEnd(t *testing.T) {
 	h := new(host)
 	s := Start(h, func(c int) { served = append(served, c) })
 	require.Equal(t, worker.Parked, s.Step().State)
-	s.Add(1, 2)
+	s.Enqueue(1, 2)
 	s.Step()
-	s.Add(3)
+	s.Enqueue(3)
 	s.Close()
 	for s.Step().State == worker.Again {
 	}
@@ -38,8 +38,8 @@ func TestEachConnectionKeepsItsSender(t *testing.T) {
 	} {
 		var served []uint64
 		g := StartGroup(new(host), count, func(c uint64) uint64 { return c }, func(c uint64) { served = append(served, c) })
-		g.Add(1, 2, 3)
-		g.Add(4, 2)
+		g.Enqueue(1, 2, 3)
+		g.Enqueue(4, 2)
 		g.Close()
 		require.Len(t, g.senders, len(want))
 		for i, s := range g.senders {
@@ -56,7 +56,7 @@ func TestSendersGetEqualShares(t *testing.T) {
 	for stride := uint64(1); stride <= 4; stride++ {
 		g := StartGroup(new(host), 8, func(c uint64) uint64 { return c * stride }, nil)
 		for c := range uint64(800) {
-			g.Add(c)
+			g.Enqueue(c)
 		}
 		for _, s := range g.senders {
 			require.InDelta(t, 100, len(s.queue), 10, "stride %d", stride)

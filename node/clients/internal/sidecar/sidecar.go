@@ -47,14 +47,14 @@ type Conn struct {
 	from     resume.Checkpoint // where to resume; empty for a new connection, and once it is resumed
 	accepted bool              // the sidecar knows that this server supports the protocol
 	stays    bool              // the sidecar was told not to move the connection; see ForbidResume
-	bound    bool              // a notice that the connection must stay was put ahead of other output; see PinToThisServer
+	bound    bool              // a notice that the connection must stay was put ahead of other output; see PrependStayNoticeIfNeeded
 
 	sent   zxid.Zxid // the latest position that the sidecar was told
 	toldAt time.Duration
 }
 
-// New returns a Conn if the bytes after a connect request have a sidecar's offer, and otherwise nil. It needs no lock.
-func New(rest []byte, parts Parts) *Conn {
+// ParseOffer returns a Conn if the bytes after a connect request have a sidecar's offer, and otherwise nil. It needs no lock.
+func ParseOffer(rest []byte, parts Parts) *Conn {
 	from, offered := resume.Decode(rest)
 	if !offered {
 		return nil
@@ -135,18 +135,18 @@ func (c *Conn) Resume(body []byte) (complete bool) {
 	if !complete {
 		return false
 	}
-	frames, allowed := resulthistory.EncodeIfAuthorized(receipts, c.parts.Who.TreeReader().Identities, c.hasRightsOf)
+	frames, allowed := resulthistory.EncodeIfAuthorized(receipts, c.parts.Who.TreeReader().Identities, c.hasIPRightsOf)
 	if !allowed || c.exceedsReplyLimit(frames) {
 		return false
 	}
-	c.parts.Feed.SendMissedEvents(c.parts.Watcher.RestoreWatches(&req), frames)
+	c.parts.Feed.QueueMissedEventsAndReplies(c.parts.Watcher.RestoreWatches(&req), frames)
 	c.from = resume.Checkpoint{}
 	return true
 }
 
-// hasRightsOf reports whether the client's address gives it every right that the other address gives. Servers see a
+// hasIPRightsOf reports whether the client's address gives it every right that the other address gives. Servers see a
 // sidecar under different addresses if it has several networks, or is behind NAT.
-func (c *Conn) hasRightsOf(address netip.Addr) bool {
+func (c *Conn) hasIPRightsOf(address netip.Addr) bool {
 	own, err := netip.ParseAddr(c.parts.Who.Address())
 	t := c.parts.State.Current().Tree
 	if err != nil || t.DroppedNetworks() {
@@ -219,11 +219,11 @@ func (c *Conn) ForbidResume() (sent bool) {
 	return true
 }
 
-// PinToThisServer ties the connection to this server if the connection has state that only this server knows. It takes the bytes
+// PrependStayNoticeIfNeeded ties the connection to this server if the connection has state that only this server knows. It takes the bytes
 // that the socket is about to get, and returns the bytes to send instead. If there is such state, these begin with a
 // notice that the connection must stay. So the notice always precedes the reply or event that has caused the state.
 // It needs no lock on the replicated state.
-func (c *Conn) PinToThisServer(next []byte) []byte {
+func (c *Conn) PrependStayNoticeIfNeeded(next []byte) []byte {
 	if !c.accepted || c.bound {
 		return next
 	}

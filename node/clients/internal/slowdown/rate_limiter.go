@@ -79,9 +79,9 @@ func (p *RateLimiter) DelaysRequest(request []byte, long bool, timeoutMs int32) 
 	return p.mustDelay(op == wire.OpPing || op == wire.OpCloseSession, confirms, timeoutMs)
 }
 
-// CanSkipForReads reports whether the caller may skip DelaysRequest for a plain read, because no client is slowed and the
+// IsInactive reports whether the caller may skip DelaysRequest for a plain read, because no client is slowed and the
 // read would not change the RateLimiter.
-func (p *RateLimiter) CanSkipForReads() bool {
+func (p *RateLimiter) IsInactive() bool {
 	return p.table.list.Load() == nil && p.chosenFrom == nil && p.restoring == 0
 }
 
@@ -96,9 +96,9 @@ func (p *RateLimiter) DelaysNewSession(timeoutMs int32) bool {
 	return p.matchingSlowdown() != nil && p.reserveSlot(timeoutMs)
 }
 
-// AllowNextRequests lets the next few requests pass. A client that continues its session needs them to restore its logins and
+// ExemptReconnectRequests lets the next few requests pass. A client that continues its session needs them to restore its logins and
 // watches.
-func (p *RateLimiter) AllowNextRequests() { p.restoring = restoringMax }
+func (p *RateLimiter) ExemptReconnectRequests() { p.restoring = restoringMax }
 
 // mustDelay applies the slowdown to a request, and reports whether the request must wait. neverSlowed is set for the
 // kinds of request that always pass. The argument 'confirms' is set if the request confirms a lease.

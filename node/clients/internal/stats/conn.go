@@ -137,7 +137,7 @@ func (c *Conn) CountEvents(count, bytes int) {
 // FlushCounters adds the connection's requests to the shared counters.
 func (c *Conn) FlushCounters() {
 	if c.readLatency.Count > 0 {
-		c.counters.Reads.Merge(c.readLatency)
+		c.counters.Reads.MergeSumOnly(c.readLatency)
 		c.readLatency = latency.Sum{}
 	}
 	c.readBytes.Flush()

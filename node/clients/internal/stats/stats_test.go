@@ -47,10 +47,10 @@ func TestTotalKeepsClosedConnectionsUntilItIsReset(t *testing.T) {
 	}
 	closed.CountRequest(getPayload)
 	open.CountRequest(getPayload)
-	total.Absorb(closed)
+	total.MoveStatsFrom(closed)
 	require.EqualValues(t, 2, received())
 	total.Reset()
-	total.Exclude(open)
+	total.SubtractTrafficOf(open)
 	require.Zero(t, received())
 	require.EqualValues(t, 1, open.OwnStats().Traffic.Received)
 }

@@ -25,7 +25,7 @@ type targets []target
 // pathsOfRequest returns the paths at which a request counts: those that a multi writes, those that a multiRead reads, and
 // otherwise its only path.
 func pathsOfRequest(op wire.OpCode, body []byte) targets {
-	var c collector
+	var c pathCollector
 	switch op {
 	case wire.OpMulti:
 		for path, dataBytes := range tree.Writes(body) {
@@ -56,8 +56,8 @@ func truncatePath(path []byte) []byte {
 	return path
 }
 
-// collector gathers the targets of a request with several steps.
-type collector struct {
+// pathCollector gathers the targets of a request with several steps.
+type pathCollector struct {
 	list targets
 	// crowded is the parent of the latest path that found the list full, with a slash at its end, and sibling is the index
 	// of a target below it. A large multi usually writes many siblings, which then need no search.
@@ -66,7 +66,7 @@ type collector struct {
 }
 
 // add adds a step.
-func (c *collector) add(path []byte, size int) {
+func (c *pathCollector) add(path []byte, size int) {
 	if c.crowded != nil && bytes.HasPrefix(path, c.crowded) && bytes.IndexByte(path[len(c.crowded):], '/') < 0 {
 		c.list[c.sibling].bytes += size
 		return

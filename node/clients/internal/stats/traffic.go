@@ -49,17 +49,17 @@ type Total struct {
 // Conn.AddTo.
 func (t *Total) OfClosedConns() Traffic { return t.base }
 
-// Absorb moves the counters of a connection to the total.
-func (t *Total) Absorb(c *Conn) {
+// MoveStatsFrom moves the counters of a connection to the total.
+func (t *Total) MoveStatsFrom(c *Conn) {
 	t.base.add(&c.latest.Traffic)
 	c.latest = Latest{}
 }
 
-// Reset sets the total to zero. Call Exclude for each open connection afterwards.
+// Reset sets the total to zero. Call SubtractTrafficOf for each open connection afterwards.
 func (t *Total) Reset() { t.base = Traffic{} }
 
-// Exclude keeps a connection's traffic so far out of the total, but leaves its own counters.
-func (t *Total) Exclude(c *Conn) {
+// SubtractTrafficOf keeps a connection's traffic so far out of the total, but leaves its own counters.
+func (t *Total) SubtractTrafficOf(c *Conn) {
 	own := &c.latest.Traffic
 	// The unsigned counters may wrap around here. The sum is right again once the connection's own counters are added.
 	t.base.Received -= own.Received

@@ -35,9 +35,11 @@ func NewLimit(shared *state.Shared, bytesMax int64, overflow func()) *Limit {
 // because watches that fire free their memory only until they are set again.
 func (l *Limit) LowWaterBytes() int64 { return l.bytesMax - l.bytesMax/16 }
 
-// Overflows reports whether watches of this size are so far beyond their limit that clients must be disconnected. It
+// IsFarExceededBy reports whether watches of this size are so far beyond their limit that clients must be disconnected. It
 // tolerates 50 % more than the limit, for the clients that move here when another server fails.
-func (l *Limit) Overflows(bytes int64) bool { return l.bytesMax > 0 && bytes > l.bytesMax+l.bytesMax/2 }
+func (l *Limit) IsFarExceededBy(bytes int64) bool {
+	return l.bytesMax > 0 && bytes > l.bytesMax+l.bytesMax/2
+}
 
 // Watcher is the owner of one connection's watches.
 type Watcher struct {
@@ -116,7 +118,7 @@ func (w *Watcher) RestoreWatches(req *wire.SetWatches) *tree.MissedEvents {
 func (w *Watcher) updateMemoryUsage(registry *tree.WatchRegistry) {
 	_, own := registry.Of(w.id)
 	w.peak = max(w.peak, own)
-	if w.limit.Overflows(registry.Bytes()) {
+	if w.limit.IsFarExceededBy(registry.Bytes()) {
 		w.limit.overflow()
 	}
 }
@@ -125,9 +127,9 @@ func (w *Watcher) updateMemoryUsage(registry *tree.WatchRegistry) {
 // Every request of a Java client stays below it.
 const renewalBytesFree = 4 << 20
 
-// RefusesSetWatches reports whether a setWatches would add so many watches that its client would be disconnected for them
+// SetWatchesExceedsLimit reports whether a setWatches would add so many watches that its client would be disconnected for them
 // anyway. The watches of a single request can need several times as much memory as the limit allows.
-func (w *Watcher) RefusesSetWatches(op wire.OpCode, body []byte) bool {
+func (w *Watcher) SetWatchesExceedsLimit(op wire.OpCode, body []byte) bool {
 	var req wire.SetWatches
 	r := wire.NewReader(body)
 	if op == wire.OpSetWatches {
@@ -145,7 +147,7 @@ func (w *Watcher) RefusesSetWatches(op wire.OpCode, body []byte) bool {
 	used := shared.Current().Watches.Bytes()
 	shared.Watches.Unlock()
 	// Compare the larger of the two sizes, not their sum, because other clients may already watch the same paths.
-	if !w.limit.Overflows(max(used, bytes)) {
+	if !w.limit.IsFarExceededBy(max(used, bytes)) {
 		return false
 	}
 	w.who.LogRefusal(clientlog.RenewalTooLarge, clientlog.Details{Size: bytes, Limit: w.limit.bytesMax})

@@ -41,7 +41,7 @@ func TestRenewalIsNotChargedAgainForSharedPaths(t *testing.T) {
 	body := (&wire.SetWatches{Exist: wire.NewStrings(paths...)}).Append(nil)
 	for id := range tree.WatcherID(2) {
 		w := NewWatcher(limit, id+1, s.Client())
-		require.False(t, w.RefusesSetWatches(wire.OpSetWatches, body))
+		require.False(t, w.SetWatchesExceedsLimit(wire.OpSetWatches, body))
 		_, code := w.HandleRequest(wire.OpSetWatches, body, nil, nil)
 		require.Equal(t, wire.OK, code)
 	}

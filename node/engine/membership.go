@@ -264,7 +264,7 @@ func (e *Engine) disconnectIfRemoved() {
 // AllowFutureMembers lets the servers in a list of future members follow, so that they can catch up before they are added. It reports
 // whether that is new for one of them. Any goroutine may call it.
 func (e *Engine) AllowFutureMembers(future []zab.Member) (isNew bool) {
-	e.members.roster.updateAndPublish(func(r *roster.Roster) { isNew = r.AllowFutureMembers(future) })
+	e.members.roster.updateAndPublish(func(r *roster.Roster) { isNew = r.SetAddressesToVerify(future) })
 	if isNew {
 		e.Post(e.refreshPeers)
 	}

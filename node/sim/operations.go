@@ -85,7 +85,7 @@ var openACL = wire.NewACLs(wire.WorldAnyone(31))
 func (c *client) begin() {
 	c.renewWatches()
 	if c.w.migrator != nil && uint64(c.session) == sourceSessionID(c.n) {
-		c.send(&call{kind: "look at ephemeral", onReply: c.expectOKOr()}, wire.OpGetData, encodePathWatchRequest(ephemeralOf(c.n), false))
+		c.send(&call{kind: "look at ephemeral", onReply: c.expectOKOr()}, wire.OpGetData, encodePathWatchRequest(sourceEphemeralPath(c.n), false))
 	}
 	if c.createdPaths == len(c.initialPaths()) {
 		c.send(&call{kind: "sync"}, wire.OpSync, (&wire.PathRequest{Path: []byte("/")}).Append(nil))

@@ -66,10 +66,10 @@ func (c *client) ledgerOptions() conntrack.Options {
 func (c *client) connectThroughSidecar(request wire.ConnectRequest) {
 	sc := &sidecar{c: c, request: request, breaksIn: c.w.bytesUntilBreak()}
 	c.sidecar = sc
-	sc.useSocket(c.conn, conntrack.Offer(request))
+	sc.startHandshake(c.conn, conntrack.Offer(request))
 }
 
-func (sc *sidecar) useSocket(sock *socket, hello []byte) {
+func (sc *sidecar) startHandshake(sock *socket, hello []byte) {
 	sock.reader = sc
 	sc.sock = sock
 	sc.reply = nil
@@ -240,7 +240,7 @@ func (sc *sidecar) tryNextServer() {
 	for to := sc.chooseServer(); to != nil; to = sc.chooseServer() {
 		s.tried = append(s.tried, to)
 		if sock := sc.c.dial(to); sock != nil {
-			sc.useSocket(sock, sc.ledger.Hello())
+			sc.startHandshake(sock, sc.ledger.Hello())
 			return
 		}
 	}

@@ -39,7 +39,7 @@ func newSourceEnsemble(r *rand.Rand, clients int) *sourceEnsemble {
 		o.sessions = (&wire.MirrorSession{ID: id, TimeoutMs: sessionTimeoutMs, Password: zookeeper.SessionPassword(id)}).
 			Append(o.sessions)
 		o.nodes = (&wire.MirrorNode{
-			Path:  []byte(ephemeralOf(n)),
+			Path:  []byte(sourceEphemeralPath(n)),
 			ACL:   openACL,
 			Kind:  wire.NodeEphemeral,
 			Owner: id,
@@ -69,8 +69,8 @@ const originalServer = 1
 // sourceSessionID returns the id of the session that client n has on the original ensemble.
 func sourceSessionID(n int) uint64 { return originalServer<<56 | uint64(n+1) }
 
-// ephemeralOf returns the path of the ephemeral znode that client n has on the original ensemble.
-func ephemeralOf(n int) string { return fmt.Sprintf("/moves-%d", n) }
+// sourceEphemeralPath returns the path of the ephemeral znode that client n has on the original ensemble.
+func sourceEphemeralPath(n int) string { return fmt.Sprintf("/moves-%d", n) }
 
 // apply applies one step of the copy to the original's own tree, and returns its zxid.
 func (o *sourceEnsemble) apply(req *wire.MirrorRequest) int64 {

@@ -65,7 +65,7 @@ type addresses struct {
 	// edited is its row in the file of this server's node table, if an operator has changed its address there since
 	// this server started.
 	edited parsedLine
-	// named is the line under which a guest is about to become a member; see Roster.AllowFutureMembers.
+	// named is the line under which a guest is about to become a member; see Roster.SetAddressesToVerify.
 	named parsedLine
 	// announced is the line that the server gives for itself. It may be dialed, but proves nothing.
 	announced parsedLine

@@ -66,7 +66,7 @@ type Verdict struct {
 // other clusters, duplicate server numbers, guests and different node tables.
 func (r *Roster) CheckHello(h *Hello) (Verdict, error) {
 	c := r.newIncomingPeer(h)
-	if err := r.checkIdentity(c); err != nil {
+	if err := r.checkMayConnect(c); err != nil {
 		r.noteRefusal(c, err) // remember the refusal, but nothing that such a caller claims
 		return Verdict{}, err
 	}
@@ -85,15 +85,15 @@ func (r *Roster) CheckHello(h *Hello) (Verdict, error) {
 	return verdict, nil
 }
 
-// checkIdentity refuses servers of other clusters, copies, and callers that ask for messages without a right to them.
-func (r *Roster) checkIdentity(c *incomingPeer) error {
+// checkMayConnect refuses servers of other clusters, copies, and callers that ask for messages without a right to them.
+func (r *Roster) checkMayConnect(c *incomingPeer) error {
 	if c.Server == r.opt.Self {
 		return fmt.Errorf("another server was started with this server's number, %d; give each server its own", c.Server)
 	}
 	return cmp.Or(r.checkMayReceiveMessages(c), r.checkCluster(c.Hello), r.rejectUnrelatedTable(c), r.rejectStaleDataDir(c), c.rejectDuplicateProcess())
 }
 
-// decideAdmission returns the verdict for a server that has passed checkIdentity. If the server is not a member, it also returns
+// decideAdmission returns the verdict for a server that has passed checkMayConnect. If the server is not a member, it also returns
 // its pass as a guest. It changes nothing.
 func (r *Roster) decideAdmission(c *incomingPeer) (verdict Verdict, pass *GuestPass, err error) {
 	verdict.MayReplaceLost = r.mayReplaceLostVoter(c.Hello, &c.claimed)

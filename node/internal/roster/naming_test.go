@@ -19,14 +19,14 @@ func greetFollower(r *Roster, h Hello) error {
 func TestNamedGuestMustAnswerAtItsAddress(t *testing.T) {
 	_, r, _ := rosters()
 	future := []zab.Member{{ID: 4, Address: "d:1:2"}}
-	require.False(t, r.AllowFutureMembers(future), "it is not connected")
+	require.False(t, r.SetAddressesToVerify(future), "it is not connected")
 
 	guest := Hello{Server: 4, At: parsed("server.4=0.0.0.0:1:2"), Incarnation: zab.Incarnation{4}}
 	_, err := r.CheckHello(&guest)
 	require.NoError(t, err)
 	require.Error(t, greetFollower(r, guest))
-	require.True(t, r.AllowFutureMembers(future))
-	require.False(t, r.AllowFutureMembers(future), "a second request does not wait again")
+	require.True(t, r.SetAddressesToVerify(future))
+	require.False(t, r.SetAddressesToVerify(future), "a second request does not wait again")
 	contacts := contactList(r.Contacts())
 	require.Equal(t, "d:2", contacts[contacts.index(4)].Addresses[0].ElectionAddress)
 
@@ -92,7 +92,7 @@ func TestEmptyAddressNamesNoGuest(t *testing.T) {
 	r.NoteDialAnswered(4, guest.Incarnation, "")
 	require.Error(t, greetFollower(r, guest))
 
-	require.True(t, r.AllowFutureMembers([]zab.Member{{ID: 4, Address: "d:1:2"}}))
-	require.False(t, r.AllowFutureMembers([]zab.Member{{ID: 4, Address: "0.0.0.0:1:2"}}))
+	require.True(t, r.SetAddressesToVerify([]zab.Member{{ID: 4, Address: "d:1:2"}}))
+	require.False(t, r.SetAddressesToVerify([]zab.Member{{ID: 4, Address: "0.0.0.0:1:2"}}))
 	require.Error(t, greetFollower(r, guest))
 }

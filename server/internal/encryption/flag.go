@@ -120,13 +120,13 @@ func (f Flag) ReconcileSettings(c *config.Config) config.Problems {
 	if f.namesSecretFile() {
 		return f.overriddenFileWarnings(c)
 	}
-	return slices.Concat(f.overriddenFileWarnings(c), dropUnknownCiphers("tls", &c.TLS.Certificates),
-		dropUnknownCiphers("server_tls", &c.ServerTLS.Certificates))
+	return slices.Concat(f.overriddenFileWarnings(c), dropUnsupportedCiphers("tls", &c.TLS.Certificates),
+		dropUnsupportedCiphers("server_tls", &c.ServerTLS.Certificates))
 }
 
-// dropUnknownCiphers removes unknown and insecure cipher suites from the settings, with a warning instead of an error.
+// dropUnsupportedCiphers removes unknown and insecure cipher suites from the settings, with a warning instead of an error.
 // With --tls, existing settings may have such entries, and their server must start.
-func dropUnknownCiphers(table string, c *config.Certificates) (warnings config.Problems) {
+func dropUnsupportedCiphers(table string, c *config.Certificates) (warnings config.Problems) {
 	secure := tls.CipherSuites()
 	var known []string
 	for _, name := range c.Ciphers {

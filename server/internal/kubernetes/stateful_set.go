@@ -166,7 +166,7 @@ func (s *StatefulSet) reconcileMembersIfLeader(n *node.Node, table *config.Table
 	if err != nil {
 		return err
 	}
-	n.SetAddressesToVerify(podLines(table, s.name, replicas))
+	n.AllowFutureMembers(podLines(table, s.name, replicas))
 	change := reconfigForReplicas(self, replicas)
 	change.Joining = append(change.Joining, linesForRenamedPods(self.Ensemble(), replicas, table, s.name)...)
 	if len(change.Joining)+len(change.Leaving) == 0 {

@@ -11,7 +11,7 @@
 // disturbances affect all of them. A measure without a setup starts its own ensembles, for one peer after the other. If
 // a measure fails on a peer, the failure is recorded and the comparison continues. Measures that do not run again keep
 // their results from latest.json, with their commit, if those results are from the same machine. With --keep, results
-// from another machine are kept too, and the page names that machine.
+// from another machine are kept too, and the page names that machine. Results of another release of ZooKeeper are never kept.
 //
 // zabkeeper and ZooKeeper read the same zoo.cfg, and both sync a write on a majority before they acknowledge it.
 // ZooKeeper's warm-up is ten times as long as zabkeeper's, and floor gets none. The warm-up uses TLS or large values if

@@ -68,6 +68,13 @@ func runMain(ctx context.Context, args []string, out io.Writer) error {
 	if plan.page {
 		return publish(plan.out, earlier, notes)
 	}
+	// The page names one release of ZooKeeper for all rows.
+	if version := earlier.Machine.Versions[zooKeeper]; version != "" && version != zooKeeperVersion {
+		if plan.keep {
+			return fmt.Errorf("--keep: the page has results of ZooKeeper %s, not of %s; measure the whole page, or use --out", version, zooKeeperVersion)
+		}
+		earlier = new(report)
+	}
 	// Write the results as they come in, so that hours of measuring survive if the run is aborted. The run can then be
 	// continued with --only.
 	return compare(ctx, plan, out, func(r report) error {

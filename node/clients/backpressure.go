@@ -206,10 +206,6 @@ func (c *Conn) backlog() flowcontrol.Backlog {
 // requestPauseReason returns why a complete request cannot begin yet. mu is held.
 func (c *Conn) requestPauseReason(request []byte) flowcontrol.Reason {
 	switch pipeline.OpOf(request).Class() {
-	case wire.ClassRead:
-		if c.pace.IsInactive() {
-			return flowcontrol.None
-		}
 	case wire.ClassWrite:
 		if c.window.Full() {
 			return flowcontrol.WriteWindow

@@ -148,8 +148,11 @@ func (c *Conn) handleRequests() worker.State {
 			return c.closeAfterBadRequest()
 		}
 		if !c.repeats {
-			if reason := c.requestPauseReason(payload); reason != flowcontrol.None {
-				return c.pause(reason)
+			// Only a slowdown delays a read. Asking for the reason would take 2 % of its time.
+			if pipeline.OpOf(payload).Class() != wire.ClassRead || !c.pace.IsInactive() {
+				if reason := c.requestPauseReason(payload); reason != flowcontrol.None {
+					return c.pause(reason)
+				}
 			}
 			if c.stage != leaving {
 				c.stats.CountRequest(payload)

@@ -84,6 +84,13 @@ func redactedNames(ids []tree.Identity) string {
 // only if it passes the rate limit of the server's log. Without that limit, refused reads could fill the audit log's
 // queue, and entries for changes would be dropped.
 func (c *Client) LogRefusedRead(op wire.OpCode) {
+	// The remaining work is in logRefusedRead, so that the compiler can inline this function.
+	if c.reader.Guard != nil {
+		c.logRefusedRead(op)
+	}
+}
+
+func (c *Client) logRefusedRead(op wire.OpCode) {
 	if !c.reader.Guard.Refused() {
 		return
 	}

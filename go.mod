@@ -16,7 +16,7 @@ require (
 	github.com/coreos/go-systemd/v22 v22.8.0
 	github.com/dustin/go-humanize v1.1.0
 	github.com/go-krb5/krb5 v0.1.0
-	github.com/go-krb5/x v0.3.2
+	github.com/go-krb5/x v0.4.1
 	github.com/go-zookeeper/zk v1.0.4
 	github.com/klauspost/compress v1.21.1
 	github.com/minio/minio-go/v7 v7.4.1

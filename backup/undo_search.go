@@ -47,6 +47,9 @@ type Change struct {
 	MayBeOlder bool
 	// Break is another session's write between earlier deletions of this session and the run, or nil.
 	Break *Write
+	// MovedFrom is the topmost znode that the change has deleted elsewhere while it created the subtree, as mv does. Its undo
+	// would then delete the only copy. It is empty once an undo of those deletions has begun.
+	MovedFrom string
 
 	before        map[string]*wire.MirrorNode // as in subtree.Undo
 	follows       *Change                     // another session's deleteall, not undone, after which there were only single deletions
@@ -172,6 +175,9 @@ func (s *search) noteSession(txn *tree.Transaction, res *tree.Result) {
 			if digits, ok := bytes.CutPrefix(step.Path, []byte(markPrefix)); ok && step.Op == wire.OpCheckNotExists && isSuper(txn) {
 				z, _ := strconv.ParseUint(string(digits), 16, 64) // 0 is no mark
 				s.sessions[txn.Session] = sessionFacts{undoes: zxid.Zxid(z)}
+				if s.change.has(zxid.Zxid(z)) {
+					s.change.MovedFrom = ""
+				}
 			}
 			break
 		}
@@ -310,6 +316,10 @@ func (s *search) extend(w *Write, txn *tree.Transaction) {
 		isSequentialRoot := step.Flags.Sequential() && strings.HasPrefix(s.root, string(step.Path))
 		if step.AuditName() != "" && !zpath.Within(string(step.Path), s.root) && !isSequentialRoot {
 			c.addElsewhere(string(step.Path))
+			isDeletion := step.Op == wire.OpDelete || step.Op == wire.OpDeleteRecursive
+			if isDeletion && w.replacesRoot && !w.onlyDeletes && (c.MovedFrom == "" || len(step.Path) < len(c.MovedFrom)) {
+				c.MovedFrom = string(step.Path)
+			}
 		}
 	}
 }

@@ -232,6 +232,24 @@ func TestUndoOfAPartNamesTheRest(t *testing.T) {
 	})
 }
 
+func TestUndoKeepsTheOnlyCopyAfterAMove(t *testing.T) {
+	forEachUndoSource(t, func(s *undoSite) {
+		s.sessions(undoTree)
+		before := s.content()
+		s.sessions("mv /app/sub /app/new")
+		moved := s.content()
+		status, refusal := s.undo("/app/new", "--yes")
+		require.Equal(s, 1, status, refusal)
+		require.Equal(s, moved, s.content())
+
+		status, output := s.follow(refusal, "--yes")
+		require.Zero(s, status, output)
+		status, output = s.undo("/app/new", "--yes")
+		require.Zero(s, status, output)
+		assert.Equal(s, before, s.content())
+	})
+}
+
 func TestUndoObeysAChroot(t *testing.T) {
 	forEachUndoSource(t, func(s *undoSite) {
 		s.sessions(undoTree, "create /config outside", "set /app/config green", "set /config changed")

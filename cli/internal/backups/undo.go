@@ -134,6 +134,9 @@ func (u *undoer) run(ctx context.Context, target *cluster.Cluster) error {
 			"  the write:  %s\n  after that: %s\nto undo only the deletions after it: %s\n%s",
 			change.Break.Describe(u.show), change.Describe(u.show), u.commandFor(u.Path, change.First.Zxid), u.adviseRestore("TIME"))
 	}
+	if change.MovedFrom != "" {
+		return u.refuseMove(change)
+	}
 	command := u.commandFor(u.Path, change.First.Zxid) + " --yes"
 	u.printChange(change, command)
 	writes, err := u.printPlan(ctx)

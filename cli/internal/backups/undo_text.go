@@ -116,6 +116,17 @@ func (u *undoer) explainRefusal(err error) error {
 	return errors.New(text + u.adviseRestore(before))
 }
 
+// refuseMove refuses to undo the half of a move that has created the znodes.
+func (u *undoer) refuseMove(c *backup.Change) error {
+	from, advice := "a path outside the chroot", "move it back with 'zabkeeper mv', without the chroot"
+	if u.chroot.Has(c.MovedFrom) {
+		from = u.show(c.MovedFrom)
+		advice = "move it back with 'zabkeeper mv', or first undo the deletion: " + u.commandFor(c.MovedFrom, c.First.Zxid)
+	}
+	return fmt.Errorf("nothing was undone, because that would delete %s without bringing back %s, which the same transaction has deleted\n"+
+		"  the change: %s\n%s", u.show(u.Path), from, c.Describe(u.show), advice)
+}
+
 func (u *undoer) adviseRestore(at string) string {
 	source := "DATA_DIR"
 	if u.Source != "" {

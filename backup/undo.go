@@ -152,8 +152,8 @@ func (u *Undo) checkFound(s *search) error {
 		return fmt.Errorf("%s was never changed", path)
 	case c == nil:
 		return fmt.Errorf("found no change of %s, but the log begins only %s; for an older change, %s", path, describeStart(s.base, s.since), adviceForOlder)
-	// Applications delete single znodes all the time, such as the entries of a queue. Whoever undoes a deleteall does not mean those.
-	case c.follows != nil && c.Deleted == 1 && !c.isUndone && u.Zxid == 0:
+	// Applications release locks and delete the entries of queues all the time. Whoever undoes a deleteall does not mean those.
+	case c.follows != nil && c.isRoutine() && !c.isUndone && u.Zxid == 0:
 		return &LaterWriteError{Change: c.follows, Write: s.last}
 	case c.isOverwritten:
 		return &LaterWriteError{Change: c, Write: s.last}

@@ -52,7 +52,7 @@ type Change struct {
 	MovedFrom string
 
 	before        map[string]*wire.MirrorNode // as in subtree.Undo
-	follows       *Change                     // another session's deleteall, not undone, after which there were only single deletions
+	follows       *Change                     // another session's deleteall, not undone, after which there were only routine deletions
 	isOverwritten bool                        // there is a write after it, other than its undo
 	isUndone      bool                        // an undo has begun
 	mayBeUndo     bool                        // it may itself be an undo, whose mark is before the records that were read
@@ -62,6 +62,15 @@ type Change struct {
 const elsewhereMax = 10
 
 func (c *Change) has(z zxid.Zxid) bool { return c != nil && c.First.Zxid <= z && z <= c.Last.Zxid }
+
+// isMinor reports whether the change has deleted at most one znode, or only ephemeral ones, as the release of a lock does.
+func (c *Change) isMinor() bool { return c.Deleted <= 1 || c.Deleted == len(c.Ephemerals) }
+
+// isRoutine reports whether the change looks like an application's daily deletions. A deleteall that deletes one znode at a
+// time differs in that it ends with their ancestor.
+func (c *Change) isRoutine() bool {
+	return c.Deleted > 0 && c.isMinor() || c.Last.deleted == 1 && !zpath.Within(c.First.Path, c.Last.Path)
+}
 
 // search replays a past, and finds the last change of a subtree that can be undone.
 type search struct {
@@ -279,7 +288,7 @@ func (s *search) deleteAllBefore(w *Write) *Change {
 	switch c := s.change; {
 	case c == nil, c.isUndone, w.Path == s.root, w.isWhole():
 		return nil
-	case c.Deleted <= 1:
+	case c.isMinor(), c.isRoutine() && c.follows != nil:
 		return c.follows
 	case c.Last.Session != w.Session:
 		return c

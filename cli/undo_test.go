@@ -140,6 +140,8 @@ func TestUndoRefuses(t *testing.T) {
 		{[]string{"deleteall /app/sub;setAcl /app/config world:anyone:r"}, "/app", "the write:  setACL of /app/config"},
 		{[]string{"deleteall /app/sub", "delete /app/queue/job-0000000000"}, "/app", "the write:  delete of /app/queue/job-0000000000"},
 		{[]string{"deleteall -b 2 /app/sub", "delete /app/config", "create /app/x;delete /app/x"}, "/app", "the change: deletion of 3 znodes"},
+		{[]string{"deleteall /app/sub", "delete /app/config;delete /app/queue/job-0000000000"}, "/app", "the change: deletion of 3 znodes"},
+		{[]string{"deleteall /app", "create /app;create -e /app/a;create -e /app/b;delete /app/a;delete /app/b"}, "/app", "the change: deletion of 7 znodes"},
 		{[]string{"set /app green", "create /app/x;delete /app/x;create /app/y"}, "/app", "later write"},
 		{[]string{"deleteall /app", "create /app"}, "/app", "the change: deletion of 7 znodes"},
 		{[]string{"set /app/config green"}, "/app", "zabkeeper undo /app/config"},
@@ -245,6 +247,17 @@ func TestUndoKeepsTheOnlyCopyAfterAMove(t *testing.T) {
 		status, output := s.follow(refusal, "--yes")
 		require.Zero(s, status, output)
 		status, output = s.undo("/app/new", "--yes")
+		require.Zero(s, status, output)
+		assert.Equal(s, before, s.content())
+	})
+}
+
+func TestUndoOfADeleteAfterTheReleaseOfALock(t *testing.T) {
+	forEachUndoSource(t, func(s *undoSite) {
+		s.sessions(undoTree)
+		before := s.content()
+		s.sessions("create -e /app/a;create -e /app/b;delete /app/a;delete /app/b", "delete /app/config")
+		status, output := s.undo("/app", "--yes")
 		require.Zero(s, status, output)
 		assert.Equal(s, before, s.content())
 	})

@@ -151,3 +151,16 @@ func TestALongQueueCountsItsPositionsRarely(t *testing.T) {
 		}
 	})
 }
+
+func TestHeldSemaphoreOfCuratorIsNotListedAsFree(t *testing.T) {
+	withFixture(t, func(w *fixture) {
+		c := w.dial()
+		defer w.close(c)
+		require.NoError(w, c.EnsurePath(w.Context(), "/l/leases"))
+		_, _, err := recipes.Participants(w.Context(), c, "/l")
+		require.NoError(w, err)
+		require.NoError(w, c.EnsurePath(w.Context(), "/l/leases/_c_0a1b-lease-0000000000"))
+		_, _, err = recipes.Participants(w.Context(), c, "/l")
+		require.ErrorContains(w, err, "semaphore of Curator")
+	})
+}

@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -14,7 +15,8 @@ import (
 
 // Participants returns the paths of the znodes that hold the lock, election or semaphore at dir, and
 // of those that wait for it, in queue order. For the queue of a semaphore, it returns the participants
-// of that semaphore. It leaves out the children of a second folder that the client may not list.
+// of that semaphore. It leaves out the children of a second folder that the client may not list. It returns an
+// error for a semaphore of Curator that has leases.
 //
 // The result is for people to look at. It is not read at one moment, and guarantees nothing.
 func Participants(ctx context.Context, c *client.Client, dir string) (holders, waiters []string, err error) {
@@ -49,6 +51,17 @@ func Participants(ctx context.Context, c *client.Client, dir string) (holders, w
 		hasLease[lease.id] = true
 	}
 	queue := slices.DeleteFunc(contendersOf(queued, allInfixes...), func(m member) bool { return hasLease[m.id] })
+	if len(all) == 0 && slices.Contains(names, curatorLeases) {
+		// Its holders cannot be told from the waiter at the head, which has a lease too.
+		folder := path.Join(dir, curatorLeases)
+		leases, err := visibleChildren(ctx, c, folder)
+		if err != nil {
+			return nil, nil, err
+		}
+		if len(queueOf(leases, infixCuratorLease)) > 0 {
+			return nil, nil, fmt.Errorf("%s is a semaphore of Curator that is in use; list %s to see its leases", dir, folder)
+		}
+	}
 	holding := countHolders(all)
 	return pathsOf(dir, all[:holding]), append(pathsOf(dir, all[holding:]), pathsOf(dir+queueSuffix, queue)...), nil
 }

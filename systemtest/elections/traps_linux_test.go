@@ -27,6 +27,7 @@ type trap struct {
 	set      func(s *site, a, b *processes.Server) // a and b follow
 	refusal  string                                // a part of the answer; "" for a yes
 	delayed  bool                                  // a cache or a timeout must expire first
+	badFiles bool                                  // the first follower could not start with its files
 }
 
 const (
@@ -89,6 +90,7 @@ var traps = []trap{
 		settings: withCertificates,
 		set:      func(s *site, a, _ *processes.Server) { s.issue(a, s.authority, 15*time.Second) },
 		refusal:  "expired",
+		badFiles: true,
 		delayed:  true,
 	},
 	{
@@ -176,8 +178,11 @@ func TestMayStopIsTrue(t *testing.T) {
 				require.False(t, trap.refusal == "" && strings.Contains(answer, "cannot connect"), answer)
 				return isRight
 			})
-			processes.Eventually(t, "the restart that cures the fault is allowed", func() bool {
-				yes, _ := s.mayStop(others[0])
+			processes.Eventually(t, "a restart is allowed if it can cure the fault", func() bool {
+				yes, answer := s.mayStop(others[0])
+				if trap.badFiles {
+					return !yes && strings.Contains(answer, "may not come back")
+				}
 				return yes
 			})
 

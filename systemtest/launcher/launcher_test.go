@@ -245,7 +245,8 @@ func TestUpgradeKeepsClusterAndFlags(t *testing.T) {
 	out, err := u.try(". run/env && zabkeeper get /log")
 	require.Error(t, err, out)
 
-	require.Contains(t, u.do("test_scripts/kill.sh 1 && test_scripts/run3.sh"), "different $ZABKEEPER_FLAGS")
+	out = u.do("test_scripts/kill.sh 1 && ZABKEEPER_FLAGS='--config logins.toml --faults none' test_scripts/run3.sh")
+	require.Contains(t, out, "different $ZABKEEPER_FLAGS")
 	out = u.do("test_scripts/run3.sh test_scripts/nodes3.txt run --tls certificates")
 	require.Contains(t, out, "ignoring the arguments")
 }

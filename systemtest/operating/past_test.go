@@ -108,6 +108,7 @@ func TestHistoryFetchesOnlyWhatItsRangeNeeds(t *testing.T) {
 		}
 	}
 	replaceLog()
+	s.now() // --since includes its own millisecond, which the first mark may share with the last write
 	since := s.now()
 	s.runCommand("create", "/recent")
 

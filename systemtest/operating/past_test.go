@@ -108,7 +108,8 @@ func TestHistoryFetchesOnlyWhatItsRangeNeeds(t *testing.T) {
 		}
 	}
 	replaceLog()
-	s.now() // --since includes its own millisecond, which the first mark may share with the last write
+	// --since is inclusive. The first call waits until the clock has left the millisecond of the last write.
+	s.now()
 	since := s.now()
 	s.runCommand("create", "/recent")
 

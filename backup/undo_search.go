@@ -26,6 +26,8 @@ type Write struct {
 	Session uint64
 	Client  tree.Client
 	Path    string // the topmost znode of the subtree that it has changed
+	// IsScattered is set if it has also changed znodes of the subtree that are not below Path.
+	IsScattered bool
 
 	undoes       zxid.Zxid // if it belongs to an undo: the first transaction of that change
 	deleted      int       // how many znodes of the subtree it has deleted
@@ -199,6 +201,7 @@ func isSuper(txn *tree.Transaction) bool { return slices.Contains(txn.Identities
 // describe returns what the current transaction has done to the subtree, or nil if it has at most raised counters.
 func (s *search) describe(z zxid.Zxid, txn *tree.Transaction) *Write {
 	w := Write{Zxid: z, At: time.UnixMilli(txn.TimeMs), Op: txn.Op, Session: txn.Session, onlyDeletes: true}
+	var changed []string
 	for p, before := range s.touched {
 		if len(p) < len(s.root) {
 			continue
@@ -215,6 +218,7 @@ func (s *search) describe(z zxid.Zxid, txn *tree.Transaction) *Write {
 		default:
 			continue
 		}
+		changed = append(changed, p)
 		if w.Path == "" || len(p) < len(w.Path) || len(p) == len(w.Path) && p < w.Path {
 			w.Path = p
 		}
@@ -222,6 +226,7 @@ func (s *search) describe(z zxid.Zxid, txn *tree.Transaction) *Write {
 	if w.Path == "" {
 		return nil
 	}
+	w.IsScattered = slices.ContainsFunc(changed, func(p string) bool { return !zpath.Within(p, w.Path) })
 	w.Client = txn.Identities.Client()
 	w.undoes = s.sessions[w.Session].undoes
 	return &w

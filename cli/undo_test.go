@@ -234,6 +234,34 @@ func TestUndoOfAPartNamesTheRest(t *testing.T) {
 	})
 }
 
+func TestUndoOfAnImportLeadsToARestore(t *testing.T) {
+	forEachUndoSource(t, func(s *undoSite) {
+		s.sessions(undoTree)
+		before := s.content()
+		const export = `{"export":"begin"}
+{"path":"/"}
+{"path":"/a","text":"new"}
+{"path":"/c","text":"new"}
+{"export":"end"}
+`
+		status, _, stderr := run(export, "import", "--replace", "--prune", s.address+"/app/sub")
+		require.Zero(s, status, stderr)
+		imported := s.content()
+
+		status, refusal := s.undo("/app/sub", "--yes")
+		require.Equal(s, 1, status, refusal)
+		require.Equal(s, imported, s.content())
+		assert.NotContains(s, refusal, "zabkeeper undo", "that would take back only a part")
+
+		_, advice, found := strings.Cut(refusal, "zabkeeper backup restore --dry-run")
+		require.True(s, found, refusal)
+		words := strings.Fields(strings.ReplaceAll(advice, "DATA_DIR", s.data))
+		status, _, stderr = run("", append([]string{"--server", s.address, "backup", "restore"}, words...)...)
+		require.Zero(s, status, stderr)
+		assert.Equal(s, before, s.content())
+	})
+}
+
 func TestUndoKeepsTheOnlyCopyAfterAMove(t *testing.T) {
 	forEachUndoSource(t, func(s *undoSite) {
 		s.sessions(undoTree)

@@ -101,19 +101,32 @@ func (u *undoer) explainRefusal(err error) error {
 	if !ok {
 		return fmt.Errorf("nothing was undone: %w", err)
 	}
-	text := fmt.Sprintf("nothing was undone, because of a later write at or below %s\n", u.show(u.Path))
-	before := "TIME"
-	if c := later.Change; c != nil {
-		text += "  the change: " + c.Describe(u.show) + "\n"
-		if c.Deleted > 0 { // otherwise it may be the create of long ago, which the user hardly means
-			before = (c.First.Zxid - 1).String()
-		}
+	c, w := later.Change, later.Write
+	followsDeletion := c != nil && c.Deleted > 0 // another change may be the create of long ago, which the user hardly means
+	if w.IsScattered && w.CanBeUndone() && !followsDeletion {
+		return u.refuseScattered(w)
 	}
-	text += "  the write:  " + later.Write.Describe(u.show) + "\n"
-	if later.Write.CanBeUndone() {
-		text += "to undo that write instead: " + u.commandFor(later.Write.Path, later.Write.Zxid) + "\n"
+	text := fmt.Sprintf("nothing was undone, because of a later write at or below %s\n", u.show(u.Path))
+	if c != nil {
+		text += "  the change: " + c.Describe(u.show) + "\n"
+	}
+	text += "  the write:  " + w.Describe(u.show) + "\n"
+	if w.CanBeUndone() && !w.IsScattered {
+		text += "to undo that write instead: " + u.commandFor(w.Path, w.Zxid) + "\n"
+	}
+	before := "TIME"
+	if followsDeletion {
+		before = (c.First.Zxid - 1).String()
 	}
 	return errors.New(text + u.adviseRestore(before))
+}
+
+// refuseScattered refuses to undo a write of several znodes below the path, such as that of 'import --replace'.
+func (u *undoer) refuseScattered(w *backup.Write) error {
+	return fmt.Errorf("nothing was undone, because the last write has changed several znodes below %s, "+
+		"and undo takes back only a change of the path itself, or deletions below it\n"+
+		"  the write: %s\nto see what going back to just before it would change: %s",
+		u.show(u.Path), w.Describe(u.show), u.restoreCommand((w.Zxid - 1).String()))
 }
 
 // refuseMove refuses to undo the half of a move that has created the znodes.
@@ -128,12 +141,15 @@ func (u *undoer) refuseMove(c *backup.Change) error {
 }
 
 func (u *undoer) adviseRestore(at string) string {
+	return "to see what going back in spite of it would lose: " + u.restoreCommand(at)
+}
+
+func (u *undoer) restoreCommand(at string) string {
 	source := "DATA_DIR"
 	if u.Source != "" {
 		source = remedy.Quote(u.Source)
 	}
-	return fmt.Sprintf("to see what going back in spite of it would lose: zabkeeper backup restore --dry-run --path %s --at %s %s",
-		remedy.Quote(u.Path), at, source)
+	return fmt.Sprintf("zabkeeper backup restore --dry-run --path %s --at %s %s", remedy.Quote(u.Path), at, source)
 }
 
 // adviseUnseen ends the message about a write that only the live tree shows.

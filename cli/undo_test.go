@@ -236,8 +236,10 @@ func TestUndoOfAPartNamesTheRest(t *testing.T) {
 
 func TestUndoOfAnImportLeadsToARestore(t *testing.T) {
 	forEachUndoSource(t, func(s *undoSite) {
-		s.sessions(undoTree)
+		s.sessions(undoTree, "create -e /app/sub/lock;delete /app/sub/lock", "set /app/sub/b wanted")
 		before := s.content()
+		_, stat, err := s.dial().Get(s.Context(), "/app/sub/b")
+		require.NoError(s, err)
 		const export = `{"export":"begin"}
 {"path":"/"}
 {"path":"/a","text":"new"}
@@ -251,11 +253,12 @@ func TestUndoOfAnImportLeadsToARestore(t *testing.T) {
 		status, refusal := s.undo("/app/sub", "--yes")
 		require.Equal(s, 1, status, refusal)
 		require.Equal(s, imported, s.content())
+		assert.Contains(s, refusal, "has changed several znodes below /app/sub")
 		assert.NotContains(s, refusal, "zabkeeper undo", "that would take back only a part")
 
 		_, advice, found := strings.Cut(refusal, "zabkeeper backup restore --dry-run")
 		require.True(s, found, refusal)
-		words := strings.Fields(strings.ReplaceAll(advice, "DATA_DIR", s.data))
+		words := strings.Fields(strings.NewReplacer("DATA_DIR", s.data, "TIME", fmt.Sprintf("%#x", stat.Mzxid)).Replace(advice))
 		status, _, stderr = run("", append([]string{"--server", s.address, "backup", "restore"}, words...)...)
 		require.Zero(s, status, stderr)
 		assert.Equal(s, before, s.content())

@@ -102,7 +102,8 @@ func (u *undoer) explainRefusal(err error) error {
 		return fmt.Errorf("nothing was undone: %w", err)
 	}
 	c, w := later.Change, later.Write
-	followsDeletion := c != nil && c.Deleted > 0 // another change may be the create of long ago, which the user hardly means
+	// Another change may be the create of long ago, or the release of a lock, which the user hardly means.
+	followsDeletion := c != nil && c.Deleted > len(c.Ephemerals)
 	if w.IsScattered && w.CanBeUndone() && !followsDeletion {
 		return u.refuseScattered(w)
 	}
@@ -122,11 +123,12 @@ func (u *undoer) explainRefusal(err error) error {
 }
 
 // refuseScattered refuses to undo a write of several znodes below the path, such as that of 'import --replace'.
+// The advice has no zxid, because the log does not show whether the write is the last of several batches.
 func (u *undoer) refuseScattered(w *backup.Write) error {
 	return fmt.Errorf("nothing was undone, because the last write has changed several znodes below %s, "+
 		"and undo takes back only a change of the path itself, or deletions below it\n"+
-		"  the write: %s\nto see what going back to just before it would change: %s",
-		u.show(u.Path), w.Describe(u.show), u.restoreCommand((w.Zxid - 1).String()))
+		"  the write: %s\nto see what going back would change, name a time before that command began: %s",
+		u.show(u.Path), w.Describe(u.show), u.restoreCommand("TIME"))
 }
 
 // refuseMove refuses to undo the half of a move that has created the znodes.

@@ -254,6 +254,13 @@ func TestLockListsTheLocksOfASubtree(t *testing.T) {
 	assert.Equal(t, want, stdout)
 	assert.Contains(t, stderr, "no permission to read 1 node (/all/secret)")
 	assert.Equal(t, 125, status)
+
+	_, err = c.Create(t.Context(), "/curator/leases/_c_0a1b-lease-", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential, Parents: true})
+	require.NoError(t, err)
+	status, _, stderr = run("", "lock", "--server", at, "--list", "-R", "/curator")
+	assert.Contains(t, stderr, "Curator's semaphores do not show who holds and who waits: 1 node (/curator/leases/")
+	assert.NotContains(t, stderr, "no participants")
+	assert.Equal(t, 125, status)
 	giveUp()
 	<-ended
 }

@@ -160,7 +160,9 @@ func TestHeldSemaphoreOfCuratorIsNotListedAsFree(t *testing.T) {
 		_, _, err := recipes.Participants(w.Context(), c, "/l")
 		require.NoError(w, err)
 		require.NoError(w, c.EnsurePath(w.Context(), "/l/leases/_c_0a1b-lease-0000000000"))
-		_, _, err = recipes.Participants(w.Context(), c, "/l")
-		require.ErrorContains(w, err, "semaphore of Curator")
+		for _, dir := range []string{"/l", "/l/leases"} {
+			_, _, err = recipes.Participants(w.Context(), c, dir)
+			require.ErrorContains(w, err, "/l is a semaphore of Curator")
+		}
 	})
 }

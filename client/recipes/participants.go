@@ -24,6 +24,9 @@ func Participants(ctx context.Context, c *client.Client, dir string) (holders, w
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := refuseCuratorLeases(dir, names); err != nil {
+		return nil, nil, err
+	}
 	if path.Base(dir) == curatorLocks {
 		leases, err := visibleChildren(ctx, c, path.Join(path.Dir(dir), curatorLeases))
 		if err != nil || len(queueOf(leases, infixCuratorLease)) > 0 { // the queue of Curator's semaphore
@@ -52,18 +55,36 @@ func Participants(ctx context.Context, c *client.Client, dir string) (holders, w
 	}
 	queue := slices.DeleteFunc(contendersOf(queued, allInfixes...), func(m member) bool { return hasLease[m.id] })
 	if len(all) == 0 && slices.Contains(names, curatorLeases) {
-		// Its holders cannot be told from the waiter at the head, which has a lease too.
 		folder := path.Join(dir, curatorLeases)
 		leases, err := visibleChildren(ctx, c, folder)
 		if err != nil {
 			return nil, nil, err
 		}
-		if len(queueOf(leases, infixCuratorLease)) > 0 {
-			return nil, nil, fmt.Errorf("%s is a semaphore of Curator that is in use; list %s to see its leases", dir, folder)
+		if err := refuseCuratorLeases(folder, leases); err != nil {
+			return nil, nil, err
 		}
 	}
 	holding := countHolders(all)
 	return pathsOf(dir, all[:holding]), append(pathsOf(dir, all[holding:]), pathsOf(dir+queueSuffix, queue)...), nil
+}
+
+// refuseCuratorLeases returns an error if these children of a folder are leases of Curator's semaphore. Its holders cannot
+// be told from the waiter at the head, which has a lease too.
+func refuseCuratorLeases(folder string, names []string) error {
+	if !hasCuratorLeases(folder, names) {
+		return nil
+	}
+	return fmt.Errorf("%s is a semaphore of Curator that is in use; the children of %s are its holders, and perhaps its first waiter",
+		path.Dir(folder), folder)
+}
+
+// IsCuratorLease reports whether a znode's path is that of a lease of Curator's semaphore, which Participants refuses.
+func IsCuratorLease(znode string) bool {
+	return hasCuratorLeases(path.Dir(znode), []string{path.Base(znode)})
+}
+
+func hasCuratorLeases(folder string, names []string) bool {
+	return path.Base(folder) == curatorLeases && len(queueOf(names, infixCuratorLease)) > 0
 }
 
 // HasKnownName reports whether a znode's name is one that a known library gives its participants. Participants also

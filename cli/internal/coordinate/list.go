@@ -50,9 +50,9 @@ func listParticipants(ctx context.Context, env *cluster.Environment, f *lockFlag
 	}
 	defer remote.Close(c)
 	var participants []participant
-	var denied wording.Paths
+	var omitted omissions
 	if f.recursive {
-		participants, err = readAllLocks(ctx, c, l.path, &denied)
+		participants, err = readAllLocks(ctx, c, l.path, &omitted)
 	} else {
 		participants, err = readParticipants(ctx, c, l.path)
 	}
@@ -62,13 +62,35 @@ func listParticipants(ctx context.Context, env *cluster.Environment, f *lockFlag
 	if f.long || f.output != console.Text {
 		addAddresses(ctx, l.cluster, c, participants)
 	}
-	if f.output == console.Text && len(participants) == 0 && denied.Len() == 0 {
+	incomplete := omitted.err()
+	if f.output == console.Text && len(participants) == 0 && incomplete == nil {
 		_, _ = fmt.Fprintf(env.Stderr, "%s has no participants\n", l.path)
 	}
-	if err := f.printParticipants(env.Stdout, participants, verb); err != nil || denied.Len() == 0 {
+	if err := f.printParticipants(env.Stdout, participants, verb); err != nil || incomplete == nil {
 		return err
 	}
-	return console.Exit(statusLockError, fmt.Errorf("incomplete: no permission to read %s, and what is below", &denied))
+	return console.Exit(statusLockError, incomplete)
+}
+
+// omissions are what the list of a subtree leaves out.
+type omissions struct {
+	denied        wording.Paths
+	curatorLeases wording.Paths
+}
+
+// err returns nil if nothing was left out.
+func (o *omissions) err() error {
+	var reasons []string
+	if o.denied.Len() > 0 {
+		reasons = append(reasons, fmt.Sprintf("no permission to read %s, and what is below", &o.denied))
+	}
+	if o.curatorLeases.Len() > 0 {
+		reasons = append(reasons, fmt.Sprintf("the leases of Curator's semaphores do not show who holds and who waits: %s", &o.curatorLeases))
+	}
+	if reasons == nil {
+		return nil
+	}
+	return errors.New("incomplete: " + strings.Join(reasons, "; "))
 }
 
 func (f *lockFlags) printParticipants(out io.Writer, participants []participant, verb string) error {
@@ -173,15 +195,19 @@ func readParticipants(ctx context.Context, c *client.Client, dir string) ([]part
 // locksAtOnce is how many locks are read concurrently.
 const locksAtOnce = 64
 
-// readAllLocks returns the participants of every lock in a subtree, and notes the znodes that it may not read. A path
+// readAllLocks returns the participants of every lock in a subtree, and notes what it leaves out. A path
 // is a lock if it has an ephemeral child with a name that a known library uses, because the members of a service are
 // ephemeral and sequential too.
-func readAllLocks(ctx context.Context, c *client.Client, root string, denied *wording.Paths) (all []participant, _ error) {
+func readAllLocks(ctx context.Context, c *client.Client, root string, omitted *omissions) (all []participant, _ error) {
 	isLock := map[string]bool{}
 	err := remote.Walk(ctx, c, root, remote.Scope{}, func(n *remote.Node) error {
-		if n.Denied {
-			denied.Add(n.Path)
-		} else if n.Depth > 0 && n.Stat.EphemeralOwner != 0 && recipes.HasKnownName(path.Base(n.Path)) {
+		switch {
+		case n.Denied:
+			omitted.denied.Add(n.Path)
+		case n.Depth == 0 || n.Stat.EphemeralOwner == 0:
+		case recipes.IsCuratorLease(n.Path):
+			omitted.curatorLeases.Add(n.Path)
+		case recipes.HasKnownName(path.Base(n.Path)):
 			isLock[path.Dir(n.Path)] = true
 		}
 		return nil
@@ -203,7 +229,7 @@ func readAllLocks(ctx context.Context, c *client.Client, root string, denied *wo
 	seen := map[string]bool{} // a semaphore has two folders, and each leads to all its participants
 	for i, queue := range queues {
 		if failures[i] != nil {
-			denied.Add(dirs[i])
+			omitted.denied.Add(dirs[i])
 			continue
 		}
 		for _, p := range queue {

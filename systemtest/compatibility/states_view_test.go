@@ -83,8 +83,11 @@ const silentSessionMs = 600_000
 // queryUnderUse looks at the figures of a server that has a session, an ephemeral znode and a watch.
 func (st *testbed) queryUnderUse(v view, state string, s *Server) {
 	u := connectFor(st.T, s, silentSessionMs)
-	u.mustCreate("/owned", "", wire.FlagEphemeral)
-	u.read(wire.OpGetData, "/owned", true)
+	// The parent stays, because zabkeeper drops the series of a deleted top-level znode, and ZooKeeper does not.
+	_, code := u.create("/used", "", 0)
+	require.Contains(st, []wire.ErrorCode{wire.OK, wire.ErrNodeExists}, code)
+	u.mustCreate("/used/owned", "", wire.FlagEphemeral)
+	u.read(wire.OpGetData, "/used/owned", true)
 	st.queryFigures(v, state, s)
 	u.do(wire.OpCloseSession, nil)
 }

@@ -339,8 +339,8 @@ replaces_a_disk_beside_a_dead_observer() {
 
 # Without a terminal, a run stops after each stage. A failure leaves new-tls too, with which the manual's command must continue.
 fail_to_replace_the_ca() {
-  cp -r tls leaked
   zabkeeper cert --dir tls --host balancer.example --if-needed
+  cp -r tls leaked
   each 'mv /usr/bin/zabkeeper /usr/bin/zabkeeper.real
     printf "#!/bin/sh\ntest \$1 != config && exec zabkeeper.real \"\$@\"\n" | install /dev/stdin /usr/bin/zabkeeper' 2
   fails_with 'Stopped after the stage trust' play replace_ca

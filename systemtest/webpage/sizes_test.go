@@ -123,9 +123,7 @@ func (s *scene) presentCertificate(dir, admin string) {
 	s.create(s.ann, "/certified/agent", "", client.CreateOptions{Mode: client.ModeEphemeral})
 }
 
-func (s *scene) resize() {
-	s.do("Emulation.setDeviceMetricsOverride", map[string]any{"width": s.width, "height": s.height, "deviceScaleFactor": 1, "mobile": false})
-}
+func (s *scene) resize() { s.setSize(s.width, s.height) }
 
 // look checks that nothing scrolls sideways, and takes a screenshot.
 func (s *scene) look(name string) {

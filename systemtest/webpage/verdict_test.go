@@ -95,6 +95,7 @@ func TestFullMemory(t *testing.T) {
 	page.fill("[aria-label=Token]", words[len(words)-1])
 	page.click("Open Top")
 	page.awaitText("/uploads")
+	page.setSize(1280, 770) // in a narrow window, tables have no headings
 	page.click("Stored")
 	page.awaitText("▼ Stored")
 

@@ -138,6 +138,11 @@ func (v *visit) fill(selector, text string) {
 		e.dispatchEvent(new Event('input'))`, text))
 }
 
+func (v *visit) setSize(width, height int) {
+	v.Helper()
+	v.do("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false})
+}
+
 // screenshot writes a screenshot, if -pictures is set.
 func (v *visit) screenshot(name string, width, height int, scheme string) {
 	v.Helper()
@@ -145,8 +150,7 @@ func (v *visit) screenshot(name string, width, height int, scheme string) {
 		return
 	}
 	defer v.do("Emulation.clearDeviceMetricsOverride", nil)
-	v.do("Emulation.setDeviceMetricsOverride", map[string]any{"width": width, "height": height, "deviceScaleFactor": 1,
-		"mobile": false})
+	v.setSize(width, height)
 	v.do("Emulation.setEmulatedMedia", map[string]any{"features": []map[string]string{{"name": "prefers-color-scheme",
 		"value": scheme}}})
 	png, _ := v.do("Page.captureScreenshot", nil)["data"].(string)

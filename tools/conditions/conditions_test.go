@@ -48,7 +48,7 @@ func TestNamesAreUniqueAndAssertionsAreMarked(t *testing.T) {
 	mutants, _ := mutate(t, `package p
 func (c *Core) auditLinks() { for a {} }
 func (c *Core) step() {
-	invariant.Hold(a || b, "")
+	invariant.Assert(a || b, "")
 	for a {}
 	for a {}
 }`)

@@ -127,7 +127,7 @@ func (m *mutator) visit(node ast.Node) bool {
 			m.assertionEnd = n.End()
 		}
 	case *ast.CallExpr:
-		if types.ExprString(n.Fun) == "invariant.Hold" {
+		if types.ExprString(n.Fun) == "invariant.Assert" {
 			m.assertionEnd = max(m.assertionEnd, n.End())
 		}
 	case *ast.IfStmt:

@@ -265,6 +265,19 @@ func TestUndoOfAnImportLeadsToARestore(t *testing.T) {
 	})
 }
 
+func TestUndoNamesADeleteAllBeforeAWriteOfSeveralZnodes(t *testing.T) {
+	forEachUndoSource(t, func(s *undoSite) {
+		s.sessions(undoTree, "deleteall /app/sub")
+		_, err := s.dial().Multi(s.Context(), new(client.Ops).Set("/app/config", []byte("green"), -1).Set("/app/queue", []byte("new"), -1))
+		require.NoError(s, err)
+		status, refusal := s.undo("/app", "--yes")
+		require.Equal(s, 1, status, refusal)
+		assert.Contains(s, refusal, "the change: deletion of 3 znodes")
+		assert.Contains(s, refusal, "--path /app --at 0x")
+		assert.NotContains(s, refusal, "zabkeeper undo", "that would take back only a part of the multi")
+	})
+}
+
 func TestUndoKeepsTheOnlyCopyAfterAMove(t *testing.T) {
 	forEachUndoSource(t, func(s *undoSite) {
 		s.sessions(undoTree)

@@ -102,7 +102,8 @@ func (u *undoer) explainRefusal(err error) error {
 		return fmt.Errorf("nothing was undone: %w", err)
 	}
 	c, w := later.Change, later.Write
-	// Another change may be the create of long ago, or the release of a lock, which the user hardly means.
+	// The advice goes back to before the change only if that has deleted persistent znodes. Otherwise the change may be
+	// the path's creation long ago, or the release of a lock, and the user hardly means those.
 	followsDeletion := c != nil && c.Deleted > len(c.Ephemerals)
 	if w.IsScattered && w.CanBeUndone() && !followsDeletion {
 		return u.refuseScattered(w)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -90,6 +91,16 @@ func (s *undoSite) follow(output string, flags ...string) (status int, _ string)
 	require.NotNil(s, line, output)
 	status, stdout, stderr := run("", append(strings.Fields(strings.ReplaceAll(line[1], `"`, "")), flags...)...)
 	return status, stdout + stderr
+}
+
+// restore runs the restore that a refusal advises, without --dry-run.
+func (s *undoSite) restore(refusal string) {
+	s.Helper()
+	_, advice, found := strings.Cut(refusal, "zabkeeper backup restore --dry-run")
+	require.True(s, found, refusal)
+	words := strings.Fields(strings.NewReplacer("DATA_DIR", s.data, `"`, "").Replace(advice))
+	status, _, stderr := run("", append([]string{"backup", "restore"}, words...)...)
+	require.Zero(s, status, "%s%s", advice, stderr)
 }
 
 const undoTree = "create -p /app/sub/a 1;create /app/sub/b 2;create /app/config blue;create /app/queue;create -s /app/queue/job- x"
@@ -256,13 +267,45 @@ func TestUndoOfAnImportLeadsToARestore(t *testing.T) {
 		assert.Contains(s, refusal, "has changed several znodes below /app/sub")
 		assert.NotContains(s, refusal, "zabkeeper undo", "that would take back only a part")
 
-		_, advice, found := strings.Cut(refusal, "zabkeeper backup restore --dry-run")
-		require.True(s, found, refusal)
-		words := strings.Fields(strings.NewReplacer("DATA_DIR", s.data, "TIME", fmt.Sprintf("%#x", stat.Mzxid)).Replace(advice))
-		status, _, stderr = run("", append([]string{"--server", s.address, "backup", "restore"}, words...)...)
-		require.Zero(s, status, stderr)
+		s.restore(strings.ReplaceAll(refusal, "--at TIME", fmt.Sprintf("--at %#x", stat.Mzxid)))
 		assert.Equal(s, before, s.content())
 	})
+}
+
+func TestUndoAdvisesARestoreOfTheSameCluster(t *testing.T) {
+	const elsewhere = "127.0.0.1:1"
+	for _, chroot := range []string{"", "/app"} {
+		for _, way := range []string{"variable", "flag before", "flag after", "profile"} {
+			t.Run(way+" with chroot "+strconv.Quote(chroot), func(t *testing.T) {
+				s := newUndoSite(t)
+				s.sessions(undoTree)
+				before := s.content()
+				s.sessions("deleteall /app/sub", "create /app/sub")
+
+				args := []string{"undo", strings.TrimPrefix("/app/sub", chroot), "--yes"}
+				t.Setenv("ZABKEEPER_SERVERS", elsewhere)
+				switch address := s.address + chroot; way {
+				case "variable":
+					t.Setenv("ZABKEEPER_SERVERS", address)
+				case "flag before":
+					args = append([]string{"--server", address}, args...)
+				case "flag after":
+					args = append(args, "--server", address)
+				case "profile":
+					home := t.TempDir()
+					t.Setenv("XDG_CONFIG_HOME", home)
+					entry := []byte("staging.servers = '" + address + "'")
+					require.NoError(t, os.Mkdir(filepath.Join(home, "zabkeeper"), 0o700))
+					require.NoError(t, os.WriteFile(filepath.Join(home, "zabkeeper", "clusters.toml"), entry, 0o600))
+					args = append(args, "--cluster", "staging")
+				}
+				status, _, refusal := run("", args...)
+				require.Equal(s, 1, status, refusal)
+				s.restore(refusal)
+				assert.Equal(s, before, s.content())
+			})
+		}
+	}
 }
 
 func TestUndoNamesADeleteAllBeforeAWriteOfSeveralZnodes(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -48,6 +49,8 @@ type undoer struct {
 	out         *bufio.Writer
 
 	commandFor func(path string, z zxid.Zxid) string // returns the user's command line for that change
+	// restoreFlags are the user's flags for 'backup restore', so that it reaches the same cluster.
+	restoreFlags []string
 }
 
 // UndoCommand returns the command 'undo'.
@@ -64,14 +67,17 @@ func UndoCommand(env *cluster.Environment) *cobra.Command {
 		RunE: func(c *cobra.Command, args []string) error {
 			u.commandFor = func(path string, z zxid.Zxid) string {
 				words := append(quoted(append([]string{u.chroot.Strip(path)}, args[1:]...)), "--zxid", z.String())
-				flags := slices.Concat(flagWords(c.Root().Flags()), flagWords(c.Flags(), "zxid", "yes", "dry-run"))
-				return "zabkeeper undo " + strings.Join(append(words, flags...), " ")
+				return "zabkeeper undo " + strings.Join(append(words, sharedFlags(c)...), " ")
 			}
 			target, err := u.prepare(args)
 			if err != nil {
 				return err
 			}
 			defer u.Close()
+			u.restoreFlags = sharedFlags(c)
+			if u.chroot != "" { // a restore refuses an address with a path
+				u.restoreFlags = append(sharedFlags(c, "server"), "--server="+remedy.Quote(strings.Join(target.Servers, ",")))
+			}
 			u.out = bufio.NewWriter(env.Stdout)
 			err = u.run(c.Context(), target)
 			return cluster.Failed(errors.Join(err, u.out.Flush()))
@@ -84,6 +90,12 @@ func UndoCommand(env *cluster.Environment) *cobra.Command {
 	f.StringVar(&u.zxid, "zxid", "", "undo only the change with this `zxid`, or finish its undo")
 	env.Cluster.AddTo(c)
 	return c
+}
+
+// sharedFlags returns the flags that were given and that 'backup restore' has too, except the named ones.
+func sharedFlags(c *cobra.Command, except ...string) []string {
+	except = slices.Concat(except, []string{"zxid", "yes", "dry-run"})
+	return slices.Concat(flagWords(c.Root().Flags(), except...), flagWords(c.Flags(), except...))
 }
 
 func checkUndoArguments(c *cobra.Command, args []string) error {

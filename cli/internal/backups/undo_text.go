@@ -152,7 +152,8 @@ func (u *undoer) restoreCommand(at string) string {
 	if u.Source != "" {
 		source = remedy.Quote(u.Source)
 	}
-	return fmt.Sprintf("zabkeeper backup restore --dry-run --path %s --at %s %s", remedy.Quote(u.Path), at, source)
+	words := []string{"--dry-run", "--path", remedy.Quote(u.Path), "--at", at, source}
+	return "zabkeeper backup restore " + strings.Join(append(words, u.restoreFlags...), " ")
 }
 
 // adviseUnseen ends the message about a write that only the live tree shows.

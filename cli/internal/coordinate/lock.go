@@ -35,7 +35,7 @@ import (
 const (
 	statusLost      = 123 // the lock was lost, and the command was stopped
 	statusTaken     = 124 // the lock was not free (--try or --timeout)
-	statusLockError = 125 // the lock could not be requested
+	statusLockError = 125 // the lock could not be requested or listed
 )
 
 // lockFlags has the flags that lock and elect share, and those of lock alone.
@@ -111,7 +111,7 @@ keeps the lock.
 Exit status: the command's own (128+N if signal N ended it), or
   123  the lock was lost, and the command was stopped
   124  the lock is taken (--try), or was not free in time (--timeout)
-  125  no server could be reached, or the lock could not be requested
+  125  no server could be reached, or the lock could not be requested or listed
   126  the command cannot be run
   127  the command was not found`,
 		Example: `  zabkeeper lock /locks/backup -- ./backup.sh

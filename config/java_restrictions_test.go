@@ -137,13 +137,11 @@ func TestEachRoleOfTLSHasItsStores(t *testing.T) {
 	}
 	c, _ := loadInstallation(t, shared, files)
 	require.Equal(t, stores(c.TLS.Accepting()), stores(c.TLS.Dialing()))
-	require.Empty(t, c.RoleKeys)
 
 	c, _ = loadInstallation(t, shared+"ssl.client.keyStore.location=dials\nssl.server.trustStore.location=clients\n"+
 		"ssl.server.trustStore.password=second", files)
 	require.Equal(t, []string{"own", "first", "clients", "second"}, stores(c.TLS.Accepting()))
 	require.Equal(t, []string{"dials", "", "ca", ""}, stores(c.TLS.Dialing()))
-	require.Len(t, c.RoleKeys, 2)
 }
 
 func TestALineThatZooKeeperIgnoresChoosesNoOtherAuthority(t *testing.T) {

@@ -50,7 +50,6 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.DataSet] = true
 	reached[&c.EnforceAuthSet] = true
 	reached[&c.AccessFileSet] = true
-	reached[&c.AdvertiseSet] = true
 	reached[&c.SnapshotCountSet] = true
 	reached[&c.SnapshotBytesSet] = true
 	reached[&c.ResultHistoryBytesSet] = true
@@ -58,7 +57,6 @@ func TestEverySettingHasAKey(t *testing.T) {
 	reached[&c.ServerLogin] = true  // only a zoo.cfg sets it
 	reached[&c.PreferIPv4] = true   // only a zoo.cfg sets it
 	reached[&c.Unmet] = true
-	reached[&c.RoleKeys] = true
 	reached[&c.SASL.NamesByDefault] = true // only a zoo.cfg sets it
 	reached[&c.TextOnly] = true            // only a check sets it
 	for _, s := range c.settings() {
@@ -241,7 +239,7 @@ func parse(name string, text []byte) (*Config, error) {
 		return nil, err
 	}
 	c.Numbered, c.TLS.ClientsSet = false, false
-	c.DataSet, c.AdvertiseSet = false, false
+	c.DataSet = false
 	c.SnapshotCountSet = false
 	c.SnapshotBytesSet = false
 	c.ResultHistoryBytesSet = false

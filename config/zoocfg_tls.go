@@ -55,7 +55,6 @@ func (z *zooCfg) finishTLS(read func(string) ([]byte, error)) {
 	}
 	z.checkRevocation()
 	z.checkUnknownTLSKeys()
-	z.noteRoles()
 	locate(z.file, clientTLS.paths(), clientTLS.rolePaths(), z.config.ServerTLS.paths(), z.config.ServerTLS.rolePaths())
 }
 
@@ -112,20 +111,6 @@ func (z *zooCfg) checkUnknownTLSKeys() {
 	for _, p := range z.unknownTLSKeys {
 		z.config.Unmet.add(p.file, p.line, p.shown(), "this server does not know this key, which may restrict who connects",
 			"correct it, or remove it if ZooKeeper does not need it")
-	}
-}
-
-// noteRoles lists the keys in use that give a role its own store.
-func (z *zooCfg) noteRoles() {
-	for _, prefix := range z.prefixesInUse() {
-		for _, role := range []struct{ key, effect string }{
-			{"client.keyStore.location", "the server dials with this certificate"},
-			{"server.trustStore.location", "only these authorities verify those who connect"},
-		} {
-			if v := z.values[prefix+role.key]; v.value != "" {
-				z.config.RoleKeys.add(v.file, v.line, v.shown(), role.effect, "")
-			}
-		}
 	}
 }
 

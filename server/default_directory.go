@@ -102,28 +102,23 @@ func (p *Plan) preferDataDirWithData() {
 	}
 }
 
-// preferLegacyWindowsDataDir keeps the server in its data directory if, on Windows, a path such as /tmp/zookeeper has been appended to the
-// working directory. Call it before makeAbsolute.
-func (p *Plan) preferLegacyWindowsDataDir() {
-	c := p.Config
-	if ospath.IsRelative(c.Data) || filepath.IsAbs(c.Data) {
-		return
+// checkNoDataBelowWorkingDirectory refuses to start empty if, on Windows, a release up to 0.11.0 has appended a path such as /tmp/zookeeper
+// to the working directory. Call it before makeAbsolute.
+func checkNoDataBelowWorkingDirectory(data string) error {
+	if ospath.IsRelative(data) || filepath.IsAbs(data) {
+		return nil
 	}
-	earlier, err := ospath.BelowWorkingDirectory(c.Data)
-	if err != nil || !datadirs.HasServed(earlier) {
-		return
+	earlier, err := ospath.BelowWorkingDirectory(data)
+	if err != nil {
+		return err
 	}
-	meant, err := ospath.Absolute(c.Data)
-	if err != nil || zkfiles.SameDirectory(earlier, meant) {
-		return
+	meant, err := ospath.Absolute(data)
+	if err != nil || !datadirs.HasServed(earlier) || zkfiles.SameDirectory(earlier, meant) {
+		return err
 	}
-	p.Warnings = append(p.Warnings, config.Problem{
-		Value: c.Data,
-		What:  fmt.Sprintf("the server continues with the data that an earlier version has put in %s, and does not use %s", earlier, meant),
-		Fix:   fmt.Sprintf("name %s in the settings, or move that directory aside to use the other one", earlier),
-	})
-	c.Data = earlier
-	if logs, err := ospath.BelowWorkingDirectory(c.DataLogDir); err == nil && c.DataLogDir != "" {
-		c.DataLogDir = logs
-	}
+	return config.Problems{{
+		Value: data,
+		What:  fmt.Sprintf("this means %s, but an earlier version has put the server's data in %s", meant, earlier),
+		Fix:   "name that directory in the settings, and likewise the one of dataLogDir",
+	}}
 }

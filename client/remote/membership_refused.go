@@ -19,7 +19,7 @@ func isUpToDate(self *Self) bool {
 
 // isRefused reports whether a server would wait for the data in vain.
 func isRefused(self *Self) bool {
-	code := refusal.InStatus(self.Refusal, self.Why, self.Number)
+	code := refusal.Code(self.Refusal)
 	return code == refusal.NotAMember || code == refusal.NotInTable
 }
 

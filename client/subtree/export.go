@@ -13,27 +13,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// Export is [ExportWithGaps] without the gaps.
-//
-// Deprecated: Use ExportWithGaps, which also says what the export lacks.
-func Export(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) error {
-	return export(ctx, zk, root, false, denied, func(n *exported) error {
-		if n.ephemeral {
-			return nil
-		}
-		return fn(&n.Node)
-	})
-}
-
-// ExportWithWarning is Export, and also returns a warning for people if the servers have hidden digests. Otherwise the
-// warning is "".
-//
-// Deprecated: Use [ExportWithGaps], whose Gaps.Digests is that warning.
-func ExportWithWarning(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (string, error) {
-	gaps, err := ExportWithGaps(ctx, zk, root, fn, denied)
-	return gaps.Digests, err
-}
-
 // Gaps are messages for people about what an export lacks. Each is "" if it does not apply.
 type Gaps struct {
 	Digests    string // the servers have hidden password hashes, so an import locks their users out
@@ -41,10 +20,6 @@ type Gaps struct {
 	Containers string // they become ordinary nodes; ZooKeeper does not tell which nodes are containers, or have a TTL
 	TTLs       string // the same
 	Quotas     string // they are stored in /zookeeper
-	// Counters is always "".
-	//
-	// Deprecated: An export has the sequence counters.
-	Counters string
 }
 
 // ExportWithGaps calls fn for each node of the subtree at root, parents first, and returns what the export lacks. It calls the

@@ -40,7 +40,8 @@ func (f fixture) create(path, data string, mode client.CreateMode) string {
 func (f fixture) export(root string) string {
 	f.Helper()
 	var b bytes.Buffer
-	require.NoError(f, subtree.Export(f.Context(), f.zk, root, func(n *subtree.Node) error { return json.NewEncoder(&b).Encode(n) }, func(string) {}))
+	_, err := subtree.ExportWithGaps(f.Context(), f.zk, root, func(n *subtree.Node) error { return json.NewEncoder(&b).Encode(n) }, func(string) {})
+	require.NoError(f, err)
 	return b.String()
 }
 

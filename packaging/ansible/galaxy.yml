@@ -1,6 +1,6 @@
 namespace: zabkeeper
 name: cluster
-version: 0.18.0
+version: 0.19.0
 readme: README.md
 description: Runs a zabkeeper cluster on machines of Debian's or Red Hat's family
 authors: [The zabkeeper authors]

@@ -192,7 +192,7 @@ spec:
                     app.kubernetes.io/instance: zabkeeper
       containers:
         - name: zabkeeper
-          image: "zabkeeper:0.18.0"
+          image: "zabkeeper:0.19.0"
           imagePullPolicy: IfNotPresent
           command: [/usr/bin/zabkeeper]
           securityContext:

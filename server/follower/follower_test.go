@@ -22,11 +22,13 @@ import (
 // neverAdmitted is the admission of a follower without an invitation.
 func neverAdmitted(why string) admissionWaiter {
 	return admissionWaiter{
-		granted:   func() bool { return false },
-		whenSlow:  func() error { return nil },
-		whenLate:  func() error { return nil },
-		why:       func() string { return why },
-		refusal:   func() refusal.Code { return refusal.InWords(why, 7) },
+		granted:  func() bool { return false },
+		whenSlow: func() error { return nil },
+		whenLate: func() error { return nil },
+		why:      func() string { return why },
+		refusal: func() refusal.Code {
+			return map[string]refusal.Code{"server 7 is not a member and has no token": refusal.NoToken}[why]
+		},
 		warn:      func(string) {},
 		address:   "10.0.0.4:3888",
 		uninvited: errors.New("permission denied"),

@@ -42,8 +42,8 @@ func predictLaunch(ctx context.Context, zoocfg string, stderr io.Writer) (launch
 			Fix: "check again as the owner of the files, or as the server's user with ZOOBINDIR set to the directory of the link"}}
 		s, err = (&envLoader{invocation: inv}).findStartup()
 	}
-	if byLink && err == nil && inv.dir == "" { // in a check, ZOOCFGDIR stands for --config
-		err = inv.checkStartWithoutConfigArgument(ctx)
+	if byLink && err == nil {
+		err = inv.checkStartWithoutFileArgument(ctx)
 	}
 	if byLink {
 		for _, w := range s.warnings {
@@ -73,14 +73,17 @@ func (inv *invocation) startupForCheck(ctx context.Context, zoocfg string) (Star
 	return inv.resolveStartup(ctx)
 }
 
-// checkStartWithoutConfigArgument returns the refusal that the server of inv.file gets from a plain 'zkServer.sh start', where
-// zkEnv.sh chooses the zoo.cfg, if that start would leave data behind.
-func (inv *invocation) checkStartWithoutConfigArgument(ctx context.Context) error {
+// checkStartWithoutFileArgument returns the refusal that the server of inv.file gets from a plain 'zkServer.sh start', where
+// the shell files choose the zoo.cfg, if that start would leave data behind. In a check, ZOOCFGDIR stands for --config.
+func (inv *invocation) checkStartWithoutFileArgument(ctx context.Context) error {
 	unnamed := *inv
 	unnamed.file = ""
 	unnamed.stderr = io.Discard                                 // the user has seen what the shell files print
 	read, _ := (&envLoader{invocation: &unnamed}).findStartup() // even with an error, the result names the most likely file
 	if !hasZabkeeperData(read.zoocfg) {
+		if inv.dir == "" && sameFile(inv.file, read.zoocfg) {
+			return checkNoDataInImageDirectory(read.zoocfg)
+		}
 		return nil
 	}
 	_, err := unnamed.startupForCheck(ctx, read.zoocfg)
@@ -88,7 +91,10 @@ func (inv *invocation) checkStartWithoutConfigArgument(ctx context.Context) erro
 	if !ok || !sameFile(inv.file, left.chosen) && !sameFile(inv.file, left.withData) {
 		return nil
 	}
-	return fmt.Errorf("'zkServer.sh start' would refuse: %w, and set ZOOCFGDIR to it for this check", left)
+	if inv.dir != "" && !sameFile(filepath.Dir(left.chosen), filepath.Dir(left.withData)) { // --config settles that
+		return nil
+	}
+	return fmt.Errorf("'zkServer.sh start' would refuse: %w", left)
 }
 
 // Findings are the results of a check, except for the mistakes.

@@ -3,7 +3,6 @@ package launch
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -50,39 +49,44 @@ func containerEnvVars() (names []string) {
 func looksLikeContainer() bool { return os.Getpid() == 1 || len(containerEnvVars()) > 0 }
 
 // ScriptActsAsEntrypoint decides whether zkServer.sh, called without a file or directory, acts as a container image's entry
-// point, which takes its settings from environment variables. An existing zoo.cfg normally takes precedence over the
-// variables. It does not if an earlier version ran the server from the variables, so that the server's data is in the
-// image's directories.
-func ScriptActsAsEntrypoint(command string, stderr io.Writer) (bool, error) {
+// point, which takes its settings from environment variables. An existing zoo.cfg takes precedence over the variables.
+func ScriptActsAsEntrypoint(command string) (bool, error) {
 	found, err := (&envLoader{invocation: &invocation{installation: zkscripts.OfLink()}}).findStartup()
-	zoocfg := found.zoocfg
 	switch {
 	case zkscripts.InOwnImage() && !ospath.Exists(filepath.Join(zkscripts.BesideLink(), "zoo.cfg")):
 		return true, nil
 	case !looksLikeContainer():
 		return false, nil
-	}
-	guessed, envErr := config.FromEnvironment(os.Environ(), isMountPoint("/bitnami") || isMountPoint("/bitnami/zookeeper"), textfile.Read)
-	if envErr != nil {
-		return err == nil && !ospath.Exists(zoocfg), nil
-	}
-	hasData, _, _ := server.DetectDataKinds(guessed.Data)
-	ranThere := hasData && (ospath.Exists(filepath.Join(guessed.Data, guessed.File)) || ospath.Exists(guessed.Own))
-	if err == nil && !ospath.Exists(zoocfg) {
+	case err == nil && !ospath.Exists(found.zoocfg):
+		guessed, err := containerFromVariables()
 		// If there are more of the images' variables than warnings about them, at least one variable has an effect.
-		return ranThere || os.Getpid() == 1 || len(containerEnvVars()) > len(guessed.Warnings), nil
-	}
-	if !ranThere || command == "stop" || command == "version" {
+		return err != nil || hasRun(guessed) || os.Getpid() == 1 || len(containerEnvVars()) > len(guessed.Warnings), nil
+	case command == "stop" || command == "version":
 		return false, nil
 	}
-	if hasZabkeeperData(zoocfg) {
-		return false, nil
+	if err := checkNoDataInImageDirectory(found.zoocfg); err != nil {
+		return false, wrapAsMisconfigured(err)
 	}
-	conflict := fmt.Errorf("an earlier version has ignored %s because of the environment (%s), and has kept its data in %s; "+
-		"to use that file, set its dataDir to this directory, or move the data aside", zoocfg, strings.Join(containerEnvVars(), ", "), guessed.Data)
-	if command == "start" || command == "restart" {
-		return false, wrapAsMisconfigured(conflict)
+	return false, nil
+}
+
+func containerFromVariables() (*config.Container, error) {
+	return config.FromEnvironment(os.Environ(), isMountPoint("/bitnami") || isMountPoint("/bitnami/zookeeper"), textfile.Read)
+}
+
+// hasRun reports whether a server has run with a container's settings.
+func hasRun(c *config.Container) bool {
+	hasData, _, _ := server.DetectDataKinds(c.Data)
+	return hasData && (ospath.Exists(filepath.Join(c.Data, c.File)) || ospath.Exists(c.Own))
+}
+
+// checkNoDataInImageDirectory refuses to start the server of a zoo.cfg empty, if an earlier version has obeyed an image's variables
+// instead of that file.
+func checkNoDataInImageDirectory(zoocfg string) error {
+	guessed, err := containerFromVariables()
+	if ranThere := err == nil && looksLikeContainer() && hasRun(guessed); !ranThere || hasZabkeeperData(zoocfg) {
+		return nil
 	}
-	_, _ = fmt.Fprintln(stderr, "warning:", conflict)
-	return true, nil
+	return fmt.Errorf("an earlier version has ignored %s because of the environment (%s), and has kept its data in %s; "+
+		"set that file's dataDir to this directory", zoocfg, strings.Join(containerEnvVars(), ", "), guessed.Data)
 }

@@ -108,7 +108,7 @@ func (r *envLoader) startupForDir(dir string, dirIsFixed bool) (Startup, error) 
 	return r.applyZOOCFGVariable(s, dir, named)
 }
 
-// applyZOOCFGVariable replaces the zoo.cfg of a startup with the file that ZOOCFG names, unless the server would then no longer
+// applyZOOCFGVariable replaces the zoo.cfg of a startup with the file that ZOOCFG names. It refuses if the server would then no longer
 // find its data.
 func (r *envLoader) applyZOOCFGVariable(s Startup, dir, named string) (Startup, error) {
 	defaultFile := s.zoocfg
@@ -125,8 +125,7 @@ func (r *envLoader) applyZOOCFGVariable(s Startup, dir, named string) (Startup, 
 		return s, nil
 	}
 	if os.Getenv("ZOOCFG") == "" {
-		return s.withWarning("ZOOCFG names %s, but an earlier version has ignored that, and has the server's data where zoo.cfg says; using %s",
-			named, defaultFile), nil
+		return s, &dataLeftBehindError{by: "ZOOCFG", chosen: named, withData: defaultFile, fix: "remove ZOOCFG from the shell files, or give both files the same dataDir"}
 	}
 	// Setting ZOOCFG in the environment is the usual way to run a second server beside a running one. Such a second
 	// server has no data at first, so follow ZOOCFG here.

@@ -151,19 +151,19 @@ func (inv *invocation) resolveStartup(ctx context.Context) (Startup, error) {
 	case err != nil || !sourced.launch.Sourced:
 		return sourced, err
 	case leavesDataBehind(sourced.zoocfg, read.zoocfg):
-		return read, &dataLeftBehindError{chosen: sourced.zoocfg, withData: read.zoocfg}
+		return read, &dataLeftBehindError{by: "zkEnv.sh", chosen: sourced.zoocfg, withData: read.zoocfg,
+			fix: "name the directory with --config, or for 'config check' with ZOOCFGDIR"}
 	case readErr != nil:
 		return sourced, nil
 	}
 	return chooseParsedOrSourced(read, sourced), nil
 }
 
-// dataLeftBehindError refuses a start on an empty tree, where zkEnv.sh leads away from the zoo.cfg of a server with data.
-type dataLeftBehindError struct{ chosen, withData string }
+// dataLeftBehindError refuses a start on an empty tree, where the shell files lead away from the zoo.cfg of a server with data.
+type dataLeftBehindError struct{ by, chosen, withData, fix string }
 
 func (e *dataLeftBehindError) Error() string {
-	return fmt.Sprintf("zkEnv.sh leads to %s, but the server's data is where %s says; name the directory with --config",
-		e.chosen, e.withData)
+	return fmt.Sprintf("%s leads to %s, but the server's data is where %s says; %s", e.by, e.chosen, e.withData, e.fix)
 }
 
 // chooseParsedOrSourced chooses between the result of parsing the shell files (the argument 'read') and that of running them in

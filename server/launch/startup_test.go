@@ -171,6 +171,22 @@ func TestCheckPredictsThatDataIsLeftBehind(t *testing.T) {
 	}
 }
 
+// TestZooCfgOfTheShellFilesLeavesNoDataBehind: versions up to 0.4.0 ignored the variable.
+func TestZooCfgOfTheShellFilesLeavesNoDataBehind(t *testing.T) {
+	t.Setenv("ZOOCFG", "")
+	home := install(t, "0.4.0", map[string]string{"bin/zkEnv.sh": usualZkEnv, "conf/java.env": "ZOOCFG=second.cfg",
+		"conf/second.cfg": "clientPort=2182\ndataDir=HOME/other\n"})
+	_, err := linkIn(home, "start").resolveStartup(t.Context())
+	require.ErrorContains(t, err, "conf/zoo.cfg says; remove ZOOCFG")
+	for _, file := range []string{"zoo.cfg", "second.cfg"} {
+		_, _, err = predictLaunch(t.Context(), filepath.Join(home, "conf", file), io.Discard)
+		require.ErrorContains(t, err, "remove ZOOCFG", file)
+	}
+
+	require.NoError(t, os.WriteFile(home+"/conf/second.cfg", []byte("clientPort=2182\ndataDir="+home+"/data\n"), 0o600))
+	require.Equal(t, "open in data", describe(linkIn(home, "start").resolveStartup(t.Context())))
+}
+
 // TestSecondServerByZooCfg: versions up to 0.4.0 ignored the variable, so it may lead away from the only server's data.
 func TestSecondServerByZooCfg(t *testing.T) {
 	home := install(t, "0.4.0", map[string]string{"bin/zkEnv.sh": usualZkEnv, "conf/second.cfg": "clientPort=2182\ndataDir=HOME/other\n"})

@@ -97,7 +97,8 @@ func starts() []start {
 			serves: "/srv/zookeeper", port: 2182},
 		{name: "machine with ZOO_HOME and no zoo.cfg", machine: true, variables: "ZOO_HOME=/opt/zookeeper", refusal: "zoo.cfg"},
 		{name: "self-built image", machine: true, variables: "ZOO_MY_ID=1", serves: "/data"},
-		{name: "machine with an earlier guess", machine: true, variables: "ZOO_HOME=/opt/zookeeper", files: tarball, earlier: "/data", serves: "/data"},
+		{name: "machine with an earlier guess", machine: true, variables: "ZOO_HOME=/opt/zookeeper", files: tarball, earlier: "/data",
+			refusal: "has kept its data in /data"},
 	}
 }
 

@@ -6,7 +6,7 @@
 //
 //	go test ./systemtest/elections -run .                            each kind of change once, on three servers
 //	go test ./systemtest/elections -run . -timeout 1h -changes 200   shared among five clusters
-//	go test ./systemtest/elections -v -run Upgrade -changes 30 -old "$(systemtest/upgrades/build_release.sh 0.17.0)"
+//	go test ./systemtest/elections -v -run Upgrade -changes 30 -old "$(systemtest/upgrades/build_release.sh 0.18.0)"
 package elections
 
 import (

@@ -10,9 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// releasedProcedures is the page on which releases up to 0.6.0 have all procedures.
-const releasedProcedures = "docs/operate/procedures.md"
-
 // procedure matches a part of a page that continues on the cluster of firstCluster. Its groups are the name and the text.
 var procedure = regexp.MustCompile(`(?s)<!-- procedure: ([a-z ]+) -->(.*?)<!-- end of procedure -->`)
 

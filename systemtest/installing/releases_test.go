@@ -23,7 +23,7 @@ const (
 )
 
 // pagesWithOtherTests cannot be followed on one empty machine.
-var pagesWithOtherTests = []string{firstCluster, releasedProcedures, releasedTroubleshooting}
+var pagesWithOtherTests = []string{firstCluster, releasedTroubleshooting}
 
 var manualPage = regexp.MustCompile(`^(README|docs/([a-z]+/)?[a-z-]+)\.md$`)
 

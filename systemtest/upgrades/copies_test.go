@@ -10,7 +10,6 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// The last release knows this refusal by its words, and this one by its code.
 func TestOlderCopyStopsInAMixedCluster(t *testing.T) {
 	t.Parallel()
 	old := releases.Program(t, releases.Last(t))

@@ -145,10 +145,12 @@ check_data_of_an_earlier_version() {
   zabkeeper create /kept yes
   end earlier INT
   printf '%s\n' dataDir=/tmp/zookeeper clientPort=2181 >zoo.cfg
+  if zabkeeper config check --zoocfg zoo.cfg >"$drive/check.log" 2>&1; then return 1; fi
+  grep -F 'data in D:\kafka\tmp\zookeeper' "$drive/check.log"
+  printf '%s\n' dataDir=D:/kafka/tmp/zookeeper clientPort=2181 >zoo.cfg
   start server --zoocfg zoo.cfg
   eventually mode 2181
   prints yes zabkeeper get /kept
-  grep -F 'an earlier version has put in D:\\kafka\\tmp\\zookeeper' "$drive/server.log"
 }
 
 check_reader_of_old_files() {

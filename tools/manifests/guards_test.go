@@ -37,12 +37,11 @@ func (o installedObjects) Get(_ context.Context, name string, _ metav1.GetOption
 }
 
 // threePods are those of this chart.
-func threePods(args ...any) installed {
-	pod := map[string]any{"containers": []any{map[string]any{"args": args}}}
-	return installed{
-		"zabkeeper":              {"spec": map[string]any{"replicas": 3, "template": map[string]any{"spec": pod}}},
-		"zabkeeper-backup-token": {"kind": "Secret"},
-	}
+func threePods(args ...any) installed { return threePodsOf(map[string]any{"args": args}) }
+
+func threePodsOf(container map[string]any) installed {
+	pod := map[string]any{"containers": []any{container}}
+	return installed{"zabkeeper": {"spec": map[string]any{"replicas": 3, "template": map[string]any{"spec": pod}}}}
 }
 
 // upgrade renders an upgrade of pods, which have settings in their values and in a secret.
@@ -82,28 +81,14 @@ func TestChartRefusesUpgradesThatWouldStall(t *testing.T) {
 	}
 }
 
-func TestChartStopsAnUpgradeThatWouldNotStart(t *testing.T) {
-	for _, test := range []struct{ settings, secret, refusal string }{
-		{},
-		{settings: "[tls]\ncertificate = '/keys/a.pem'", refusal: "- tls.trusted: "},
-		{settings: "[tls]\ncertificate = '/keys/a.pem'\nclients = 'none'"},
-		{settings: "enforce_auth = ['sasl', 'digest']", refusal: "- enforce_auth: "},
-		{settings: "enforce_auth = ['sasl']", secret: "sasl.users.app = 'secret'"},
-		{settings: `"enforce_auth" = ["digest"]`, refusal: "- enforce_auth: "},
-		{settings: "enforce_auth = ['sasl'] # it's not enforce_auth = ['digest']"},
-		{settings: "[sasl.users]\napp = 'secret'\n\n# rules\naccess_file = 'a.toml'", refusal: "below [sasl.users]"},
-		{secret: "[sasl.users]\ninclude = 'more.toml'", refusal: "below [sasl.users]"},
-		{settings: "[sasl.users]\nmy_include = 'secret'", secret: "access_file = 'a.toml'"},
-	} {
-		err := upgrade(t, threePods("serve"), test.settings, test.secret, "")
-		if test.refusal == "" {
-			require.NoError(t, err, "%+v", test)
-		} else {
-			require.ErrorContains(t, err, test.refusal, "%+v", test)
-		}
+func TestChartStopsAnUpgradeFromAnOlderRelease(t *testing.T) {
+	running := func(image string) installed {
+		return threePodsOf(map[string]any{"image": image, "args": []any{"serve"}})
 	}
-
-	tooOld := threePods("serve")
-	delete(tooOld, "zabkeeper-backup-token")
-	require.ErrorContains(t, upgrade(t, tooOld, "", "", ""), "upgrade to 0.17.0 first")
+	for _, image := range []string{"zabkeeper:0.9.0", "example.com/zabkeeper:0.17.0-shell"} {
+		require.ErrorContains(t, upgrade(t, running(image), "", "", ""), "upgrade to 0.18.0 first")
+	}
+	for _, image := range []string{"zabkeeper:0.18.0", "zabkeeper:0.19.0", "zabkeeper:latest", "coordination:0.2.0"} {
+		require.NoError(t, upgrade(t, running(image), "", "", ""))
+	}
 }

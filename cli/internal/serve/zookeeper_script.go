@@ -48,7 +48,7 @@ In a container without such a file, it uses the variables of ZooKeeper's images.
 func runLink(c *cobra.Command, dir string, args []string, env *cluster.Environment) error {
 	ctx, command := c.Context(), cluster.Address(args)
 	if dir == "" && len(args) < 2 {
-		container, err := launch.ScriptActsAsEntrypoint(command, env.Stderr)
+		container, err := launch.ScriptActsAsEntrypoint(command)
 		if err != nil {
 			return exitFor(err)
 		}

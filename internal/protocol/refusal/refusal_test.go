@@ -26,24 +26,6 @@ func TestForms(t *testing.T) {
 	}
 }
 
-// These are the texts of 0.17.0, which sends no codes, and looks for the same words.
-func TestWordsStay(t *testing.T) {
-	for text, want := range map[string]Code{
-		"the data directory of server 3 was replaced by an older copy: the server has run with a newer one":  OlderCopy,
-		"the data directory of server 13 was replaced by an older copy: the server has run with a newer one": "",
-		"the vote of server 3 has gone to another data directory, which runs at a:1; stop the former one":    Replaced,
-		"this server is not a member of its cluster":                                                         NotAMember,
-		"hello refused by server 1: server 3 is not in this server's node table: add it":                     NotInTable,
-		"server 3 is not a member and has no token; start it with --join":                                    NoToken,
-		"server 3 is not a member: the token is not valid: another server has used it, it has expired, or it belongs to " +
-			"another cluster; 'zabkeeper node invite' prints a new one": BadToken,
-	} {
-		if got := InWords(text, 3); got != want {
-			t.Errorf("%q has the code %q, want %q", text, got, want)
-		}
-	}
-}
-
 func TestACodeIsForOneServer(t *testing.T) {
 	err := By(2, New(1, OlderCopy, "any words"))
 	if CodeFor(err, 1) != OlderCopy || CodeFor(err, 2) != "" || CodeFor(io.EOF, 1) != "" {

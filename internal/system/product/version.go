@@ -7,7 +7,7 @@ import (
 )
 
 // number is the version of this source. The Makefile reads it from this line.
-const number = "0.18.0"
+const number = "0.19.0"
 
 // release is the version of an installation package or a preview build, and overrides the constant 'number'. The linker
 // sets it.

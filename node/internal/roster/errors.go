@@ -67,9 +67,10 @@ type OlderCopyError struct {
 
 func (e *OlderCopyError) Error() string {
 	if e.Had == 0 {
-		return refusal.OlderCopy.Words(uint32(e.Server)) + ": the server has run with a newer one"
+		return fmt.Sprintf("the data directory of server %d was replaced by an older copy: the server has run with a newer one", e.Server)
 	}
-	return fmt.Sprintf("%s: the server had acknowledged %s, but has started with %s", refusal.OlderCopy.Words(uint32(e.Server)), e.Had, e.Has)
+	return fmt.Sprintf("the data directory of server %d was replaced by an older copy: the server had acknowledged %s, but has started with %s",
+		e.Server, e.Had, e.Has)
 }
 
 // Refuses implements refusal.Coded.

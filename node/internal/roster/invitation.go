@@ -113,7 +113,8 @@ func RedeemInvitationTxn(h *Hello) []byte {
 }
 
 // ErrToken is returned for an invalid token.
-var ErrToken = errors.New(refusal.BadToken.Words(0))
+var ErrToken = errors.New("the token is not valid: another server has used it, it has expired, or it belongs to another cluster; " +
+	"'zabkeeper node invite' prints a new one")
 
 // UninvitedError refuses a server that wants to follow without permission. If its Permission is Invited, it may follow
 // once the transaction from RedeemInvitationTxn is committed.
@@ -125,9 +126,10 @@ func (e *UninvitedError) Error() string {
 	case why == refusal.BadToken:
 		return fmt.Sprintf("server %d is not a member: %v", id, ErrToken)
 	case why == refusal.NotInTable:
-		return why.Words(id) + ": add it and restart this server, or add it with reconfig or 'zabkeeper node add'"
+		return fmt.Sprintf("server %d is not in this server's node table: add it and restart this server, "+
+			"or add it with reconfig or 'zabkeeper node add'", id)
 	case why == refusal.NoToken:
-		return why.Words(id) + "; start it with --join and a token from 'zabkeeper node invite'"
+		return fmt.Sprintf("server %d is not a member and has no token; start it with --join and a token from 'zabkeeper node invite'", id)
 	case e.Hello.Permission == Invited:
 		return fmt.Sprintf("server %d has a valid token, and may follow as soon as the cluster has stored that", id)
 	}

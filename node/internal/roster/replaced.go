@@ -21,8 +21,8 @@ type ReplacedError struct {
 }
 
 func (e *ReplacedError) Error() string {
-	return fmt.Sprintf("%s, which runs at %s; stop the former one%s, and move its data directory aside before you use it again",
-		refusal.Replaced.Words(uint32(e.Server)), e.Member, e.formerAddressSuffix())
+	return fmt.Sprintf("the vote of server %d has gone to another data directory, which runs at %s; stop the former one%s, "+
+		"and move its data directory aside before you use it again", e.Server, e.Member, e.formerAddressSuffix())
 }
 
 func (e *ReplacedError) formerAddressSuffix() string {

@@ -33,20 +33,18 @@ func Accepted(kind Kind) (found []Difference) {
 
 // differences has every accepted difference, and is emptied after a release. A change may be listed only if it is invisible to
 // programs, or if users gain by it and the changelog has the upgrade step. Otherwise, fix the code.
-var differences = []Difference{
-	{Script, `^export`, `,"origin":"[^"]*"`, exportsOrigin},
-	{Script, `^elect`, `,"session":"[^"]*","joined":"[^"]*"(,"address":"[^"]*")?`, "the JSON of --list leads to each participant's client"},
-	{Page, "docs/troubleshooting.md", `^zabkeeper (ls /locks/job|top owner /locks/job/CHILD)|^session\\s.*connected`,
-		"lock --list -l shows the holder's session at once"},
-	{Page, "docs/troubleshooting.md", `^zabkeeper history /var/lib/zabkeeper --path`, "history still takes a directory, but needs none"},
-	{Page, "docs/reference/export.md", `^cat app.json`, exportsOrigin},
-	{Page, "docs/develop/settings-in-git.md", `^zabkeeper diff /app app.json \|\|`, "outside a terminal, diff prints values only with --values"},
-}
-
-const exportsOrigin = "the first line of an export from below the root has its origin"
+var differences = []Difference{}
 
 // Step is an upgrade step of the changelog for Go programs, as an edit of one of the last release's public tests.
 type Step struct{ File, Old, New string }
 
 // Steps make those tests compile with today's packages. The list is emptied after a release.
-var Steps = []Step{}
+var Steps = []Step{
+	{
+		File: "client/subtree/restore_test.go",
+		Old:  "require.NoError(f, subtree.Export(f.Context(), f.zk, root, " + encodeNodes + "))",
+		New:  "_, err := subtree.ExportWithGaps(f.Context(), f.zk, root, " + encodeNodes + ")\n\trequire.NoError(f, err)",
+	},
+}
+
+const encodeNodes = "func(n *subtree.Node) error { return json.NewEncoder(&b).Encode(n) }, func(string) {}"

@@ -49,7 +49,7 @@ fi
 $cache/zabkeeper version >/dev/null || fail "The package's program does not run on this machine, which is $(uname -m)."
 
 offered=$("${kind}_offered")
-! "${kind}_is_older" "$offered" 0.17.0 || fail "These playbooks need a package of 0.17.0 or later. For $offered, use its own."
+! "${kind}_is_older" "$offered" 0.18.0 || fail "These playbooks need a package of 0.18.0 or later. For $offered, use its own."
 due=true downgrade=false
 if [ "$installed" = "$offered" ]; then
   [ "$(sha256sum <$cache/zabkeeper)" != "$(sha256sum </usr/bin/zabkeeper)" ] || due=false

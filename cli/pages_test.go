@@ -22,7 +22,7 @@ var commandWithComment = regexp.MustCompile(`(?m)^(    |\$ )?(\. |\./|make |zabk
 // TestFirstPagesCanBePastedIntoZsh matters because an interactive zsh passes # and the words after it to the command.
 func TestFirstPagesCanBePastedIntoZsh(t *testing.T) {
 	for _, page := range []string{
-		"../README.md", "../docs/quick-start.md", "../docs/internals/launcher.md", "../docs/internals/walkthrough.md", "../docs/internals/break-it.md",
+		"../README.md", "../docs/quick-start.md", "../docs/internals/launcher.md", "../docs/internals/walkthrough.md",
 	} {
 		for _, line := range commandWithComment.FindAllString(readFile(t, page), -1) {
 			t.Errorf("%s: move the comment into the text: %s", page, line)

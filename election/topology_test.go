@@ -71,7 +71,7 @@ func (w *cluster) linked(a, b int) bool {
 	return w.servers[a].up && w.servers[b].up && !w.cutLeaderPort[[2]int{a, b}] && !w.cutLeaderPort[[2]int{b, a}]
 }
 
-// addFollowerMetrics counts the servers that follow i and are linked to it, including i.
+// countFollowers counts the servers that follow i and are linked to it, including i.
 func (w *cluster) countFollowers(i int) int {
 	n := 1
 	for j, s := range w.servers {

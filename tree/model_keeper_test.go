@@ -6,7 +6,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// clickHouseStep is the model's version of ClickHouse Keeper's writes. A checkStat expects s.limit children.
+// keeperStep is the model's version of ClickHouse Keeper's writes. A checkStat expects s.limit children.
 func (m *model) keeperStep(z int64, s step, session uint64) (string, wire.ErrorCode) {
 	n, exists := m.nodes[s.path]
 	matches := exists && (s.version == -1 || s.version == n.version)

@@ -86,7 +86,7 @@ func (r *recording) add(e recordedEvent) {
 	r.Events = append(r.Events, e)
 }
 
-// reportMove notes a line of a transcript, before it is played.
+// noteMove notes a line of a transcript, before it is played.
 func (r *recording) noteMove(line string) {
 	if r != nil {
 		r.Moves = append(r.Moves, line)

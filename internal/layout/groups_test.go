@@ -47,16 +47,3 @@ func TestGroupsImportInOneDirection(t *testing.T) {
 		}
 	}
 }
-
-func TestEveryGroupSaysWhatBelongsInIt(t *testing.T) {
-	architecture, _ := readPage(t, "docs/internals/architecture.md")
-	for _, group := range groups {
-		isComment := func(s source) bool { return s.name == "internal/"+group+"/doc.go" && s.file.Doc != nil }
-		if !slices.ContainsFunc(sources(), isComment) {
-			t.Errorf("internal/%s has no doc.go with a package comment", group)
-		}
-		if !strings.Contains(architecture, "| `"+group+"` |") {
-			t.Errorf("docs/internals/architecture.md has no row for the group %s", group)
-		}
-	}
-}

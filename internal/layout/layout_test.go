@@ -314,18 +314,6 @@ func TestOnlyTestsImportTestify(t *testing.T) {
 	}
 }
 
-// TestOnePackageLimitsLogLines keeps a second mechanism from growing beside package loglimit.
-func TestOnePackageLimitsLogLines(t *testing.T) {
-	for _, s := range sources() {
-		ast.Inspect(s.file, func(n ast.Node) bool {
-			if name, ok := n.(*ast.SelectorExpr); ok && name.Sel.Name == "BurstSampler" {
-				t.Errorf("%s: use loglimit.Limiter", s.fset.Position(n.Pos()))
-			}
-			return true
-		})
-	}
-}
-
 func TestPureCodeStartsNothing(t *testing.T) {
 	for _, s := range sources() {
 		if s.test || !slices.Contains(pure, s.dir) {

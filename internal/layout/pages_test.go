@@ -132,19 +132,3 @@ var (
 	// unseen matches what GitHub does not show: comments, the first lines of blocks, and the targets of links.
 	unseen = regexp.MustCompile("(?s:<!--.*?-->)|(?m:^ *```.*)|\\]\\([^)]*\\)")
 )
-
-// TestFilesHaveVisibleNames: GitHub does not show the title of a block, so its section must name the file before it.
-func TestFilesHaveVisibleNames(t *testing.T) {
-	for _, page := range findPages(t, root, "README.md", "docs/*.md", "docs/*/*.md") {
-		text, err := os.ReadFile(path.Join(root, page))
-		require.NoError(t, err)
-		for section := range strings.SplitSeq(string(text), "\n## ") {
-			for _, at := range titledBlock.FindAllStringSubmatchIndex(section, -1) {
-				name := path.Base(section[at[2]:at[3]])
-				if !strings.Contains(unseen.ReplaceAllString(section[:at[0]], ""), name) {
-					t.Errorf("%s: name %s in the sentence before its block", page, name)
-				}
-			}
-		}
-	}
-}

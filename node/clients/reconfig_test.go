@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// encodeRefusedReconfig plays the leader: it replaces the body of the first submitted transaction, and applies it.
+// refuseReconfig plays the leader: it replaces the body of the first submitted transaction, and applies it.
 func (srv *server) refuseReconfig(body []byte) {
 	srv.t.Helper()
 	encoded, later, _ := tree.CutFramed(srv.submits)

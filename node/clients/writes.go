@@ -13,7 +13,7 @@ import (
 
 // How a write is answered:
 //
-//  1. The connection's own goroutine checks its form and the access rules (write), so that this work does not fall on the event loop.
+//  1. The connection's own goroutine checks its form and the access rules (handleWrite), which spares the event loop that work.
 //     Existence, version, ACL and quota are not checked yet, because writes that are still in flight may change them.
 //  2. It takes its place in the connection's queue, since replies leave in the order of the requests. Even a refusal waits there.
 //  3. It becomes a transaction: the client's own bytes, with the session, its identities and a request number.

@@ -68,7 +68,7 @@ func makeCertificates(t *testing.T) (dir string) {
 	return dir
 }
 
-// powerCycleAll restarts the servers one after another.
+// restartAll restarts the servers one after another.
 func restartAll(c *processes.Cluster) {
 	for _, s := range c.Servers {
 		s.Kill()

@@ -38,7 +38,7 @@ func diskScenarios() []scenario {
 	}
 }
 
-// armPowerCut cuts the power of these servers at once and restores it.
+// cutPower cuts the power of these servers at once and restores it.
 func (f *fixture) cutPower(servers ...*processes.Server) {
 	f.Helper()
 	f.powerOff(servers...)

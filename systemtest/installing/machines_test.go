@@ -77,7 +77,7 @@ var sweep = sync.OnceFunc(func() {
 // awaitBoot is a script that ends when systemd has started all services.
 const awaitBoot = "until test -e /run/systemd/private; do sleep 0.05; done; systemctl is-system-running --wait || true"
 
-// swapInEmptyMachine boots a system that consists of these directories. Its changes disappear at the end.
+// newMachine boots a system that consists of these directories. Its changes disappear at the end.
 func newMachine(t *testing.T, name string, directories, enter []string, arguments ...string) *machine {
 	t.Helper()
 	sweep()
@@ -119,7 +119,7 @@ func (m *machine) systemd() (pid string) {
 	return pid
 }
 
-// killWithoutRestart ends all services in order.
+// shutDown ends all services in order.
 func (m *machine) shutDown() {
 	m.Helper()
 	if out, err := processes.Command("", "kill", "-s", "RTMIN+4", m.systemd()); err != nil { // power off

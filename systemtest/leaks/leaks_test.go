@@ -170,7 +170,7 @@ func scrape(port int) string {
 	return string(text)
 }
 
-// doNextLockStep does what a lock does: it creates an ephemeral znode, watches it, and deletes it. It fails if the session has ended.
+// useLock does what a lock does: it creates an ephemeral znode, watches it, and deletes it. It fails if the session has ended.
 func useLock(ctx context.Context, session *client.Client, prefix string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

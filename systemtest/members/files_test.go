@@ -69,7 +69,7 @@ type site struct {
 	written     atomic.Int32
 }
 
-// swapInEmptyMachine prepares a server with a loopback address of its own. Ports of loopback are free on all its addresses.
+// newMachine prepares a server with a loopback address of its own. Ports of loopback are free on all its addresses.
 func (s *site) newMachine(number int, host string) *processes.Server {
 	s.Helper()
 	return s.cluster.Add(number, processes.Spec{Host: host, Ports: [3]int(processes.FreePorts(s, 3))})

@@ -43,7 +43,7 @@ func connect(t *testing.T, servers ...string) *client.Client {
 	return dial(t, client.Options{Servers: servers, SessionTimeout: sessionTimeout})
 }
 
-// exchangeHellos returns a client that always connects to the current address in at.
+// connectTo returns a client that always connects to the current address in at.
 func connectTo(t *testing.T, at *atomic.Pointer[string]) *client.Client {
 	t.Helper()
 	return dial(t, client.Options{Servers: []string{"anywhere:1"}, SessionTimeout: longSessionTimeout,

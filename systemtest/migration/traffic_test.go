@@ -159,7 +159,7 @@ func (w *traffic) addFailing(ops *client.Ops) {
 	}
 }
 
-// closeSessions lets sessions end while their requests are on the way: some are closed, and others expire.
+// endSessions lets sessions end while their requests are on the way: some are closed, and others expire.
 func (w *traffic) endSessions(n int) {
 	w.t.Helper()
 	for range n {

@@ -76,7 +76,7 @@ func visits(t *testing.T, session *client.Client, path string) []visit {
 	return all
 }
 
-// checkSnapshotMatchesLog checks that visits do not overlap, that tokens grow, and that every acknowledged record exists.
+// checkHistory checks that visits do not overlap, that tokens grow, and that every acknowledged record exists.
 func checkHistory(t *testing.T, k *client.Client, path string, workers ...*worker) []visit {
 	t.Helper()
 	all := visits(t, k, path)

@@ -131,7 +131,7 @@ func TestKubernetesRestore(t *testing.T) {
 	require.ErrorIs(t, err, client.ErrNoNode)
 }
 
-// defaultTreeLimit returns the size of the tree in percent of its limit.
+// treeShare returns the size of the tree in percent of its limit.
 func (r *release) treeShare() float64 {
 	r.t.Helper()
 	metrics := r.run("kubectl get --raw /api/v1/namespaces/" + r.namespace + "/pods/zabkeeper-0:7000/proxy/metrics")

@@ -45,7 +45,7 @@ func rowsOf(c *processes.Cluster, leader *processes.Server, down map[int]bool) (
 	return rows
 }
 
-// TestWatchThroughThreeKills follows docs/internals/break-it.md.
+// TestWatchThroughThreeKills follows docs/internals/launcher.md.
 func TestWatchThroughThreeKills(t *testing.T) {
 	t.Parallel()
 	w := newWindow(t)

@@ -1,4 +1,4 @@
-// Package join gets a new server its place in a running cluster (see docs/operate/joining.md).
+// Package join gets a new server its place in a running cluster (see docs/operate/members.md).
 //
 //	FindSeed        finds a server of the cluster that answers: the Seed.
 //	RequestAssignment  turns a Request into an Assignment: a number, an address, the members and a token.

@@ -25,7 +25,9 @@ var (
 	// ErrNoServer says that no server has answered for a while. The Reader remains usable.
 	ErrNoServer = errors.New("no server with a leader answers")
 
-	errNoRight  = remote.NotOperator(errors.New("permission denied, because only operators and the logins in backup_users may copy the data"))
+	errNoRight = errors.New("permission denied, because only operators and the logins in backup_users may copy the data: " +
+		"log in as one of those or as the super user with --auth or --cert, or run this on a server's machine as root or as the server's user " +
+		"and not through a tunnel. An address in operators suffices only if servers need no certificate or secret to join")
 	errNeedsTLS = errors.New("the servers encrypt their data, and send it to another machine only with TLS: " +
 		"add --ca and --cert, or run this on a server's machine")
 )

@@ -12,16 +12,19 @@ import (
 type Gate struct {
 	Logins    *Providers
 	Operators AdminAddresses
+	// PeersNeedKeys says that a server needs a certificate or a secret to join. Another machine's address then gives no copy either.
+	PeersNeedKeys bool
 }
 
 // Action is what a client wants to do.
 type Action uint8
 
-// The values of Action. UseTree and Manage include Connect.
+// The values of Action. All include Connect, and Copy includes Manage.
 const (
 	Connect Action = iota // reach the point where it can log in
 	UseTree               // read or change znodes, or see their names
 	Manage                // what only operators may do
+	Copy                  // get a copy of all data, as an operator
 )
 
 // RefusalError says why a client is not admitted. The variables below are its only values, so that each cause can be logged
@@ -35,16 +38,17 @@ func (r *RefusalError) Error() string { return r.Cause }
 
 // The refusals.
 var (
-	ErrPlain         = &RefusalError{"this server's clients must use TLS, also over HTTP; use the address in admin_tls", "[tls]"}
-	ErrPlainRemotely = &RefusalError{"clients on other machines, or behind a load balancer, must use TLS", "tls.unified"}
-	ErrNoCertificate = &RefusalError{"this server's clients need a certificate that it trusts, also over HTTP", "tls.clients"}
-	ErrNoLogin       = &RefusalError{"this server serves only clients that have logged in", "enforce_auth"}
-	ErrRouted        = &RefusalError{"clients of a proxy or load balancer may not do that; connect to a server directly", "operators"}
-	ErrAddress       = &RefusalError{"the client's address is not in operators", "operators"}
-	ErrOtherUser     = &RefusalError{"on the server's machine, only root and the server's own user may do that", "operators"}
-	ErrForwarder     = &RefusalError{"the connection may come through a tunnel; connect directly", "operator_proof"}
-	ErrBackupUser    = &RefusalError{"a login for backups may change nothing", "backup_users"}
-	ErrNotOwner      = &RefusalError{"only the super user and operators may do that, or a login that the root znode's ACL names " +
+	ErrPlain          = &RefusalError{"this server's clients must use TLS, also over HTTP; use the address in admin_tls", "[tls]"}
+	ErrPlainRemotely  = &RefusalError{"clients on other machines, or behind a load balancer, must use TLS", "tls.unified"}
+	ErrNoCertificate  = &RefusalError{"this server's clients need a certificate that it trusts, also over HTTP", "tls.clients"}
+	ErrNoLogin        = &RefusalError{"this server serves only clients that have logged in", "enforce_auth"}
+	ErrRouted         = &RefusalError{"clients of a proxy or load balancer may not do that; connect to a server directly", "operators"}
+	ErrAddress        = &RefusalError{"the client's address is not in operators", "operators"}
+	ErrAddressIsNoKey = &RefusalError{"the servers need a key to join, so an address in operators gives no copy of the data", "backup_users"}
+	ErrOtherUser      = &RefusalError{"on the server's machine, only root and the server's own user may do that", "operators"}
+	ErrForwarder      = &RefusalError{"the connection may come through a tunnel; connect directly", "operator_proof"}
+	ErrBackupUser     = &RefusalError{"a login for backups may change nothing", "backup_users"}
+	ErrNotOwner       = &RefusalError{"only the super user and operators may do that, or a login that the root znode's ACL names " +
 		"and that no other ACL keeps out", "super_digest"}
 )
 
@@ -65,13 +69,14 @@ func (g Gate) Admit(need Action, c *Connection, ids []tree.Identity) *RefusalErr
 	if refusal := c.checkTLSForHTTP(); refusal != nil {
 		return refusal
 	}
+	needsOperator := need == Manage || need == Copy
 	switch {
 	case need == UseTree && !g.Logins.SatisfiesRequiredAuth(ids):
 		return ErrNoLogin
-	case need == Manage && g.Logins != nil && IsBackupOnlyUser(g.Logins.Policy(), ids):
+	case needsOperator && g.Logins != nil && IsBackupOnlyUser(g.Logins.Policy(), ids):
 		return ErrBackupUser
-	case need == Manage && !IsSuperUser(ids):
-		return g.Operators.checkAdminOrigin(c)
+	case needsOperator && !IsSuperUser(ids):
+		return g.Operators.checkAdminOrigin(c, need == Copy && g.PeersNeedKeys)
 	}
 	return nil
 }

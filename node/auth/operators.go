@@ -25,7 +25,7 @@ func (o AdminAddresses) RefusalReason(c *Connection) string {
 	return ""
 }
 
-func (o AdminAddresses) checkAdminOrigin(c *Connection) *RefusalError {
+func (o AdminAddresses) checkAdminOrigin(c *Connection, onlyThisMachine bool) *RefusalError {
 	address, err := netip.ParseAddr(c.Address)
 	if err != nil || c.Routed {
 		return ErrRouted
@@ -43,6 +43,8 @@ func (o AdminAddresses) checkAdminOrigin(c *Connection) *RefusalError {
 		found, trusted = c.Program()
 	}
 	switch {
+	case !local && !found && onlyThisMachine:
+		return ErrAddressIsNoKey
 	case !local && !found:
 		return nil
 	case !trusted:

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"net/netip"
+	"strings"
 	"testing"
 
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -42,6 +43,10 @@ func TestOperators(t *testing.T) {
 	} {
 		if got := (Gate{Operators: c.o}).Admit(Manage, &c.from, c.ids) == nil; got != c.want {
 			t.Errorf("%s: got %v, want %v", c.what, got, c.want)
+		}
+		want := c.want && !strings.HasPrefix(c.what, "a machine in operators")
+		if got := (Gate{Operators: c.o, PeersNeedKeys: true}).Admit(Copy, &c.from, c.ids) == nil; got != want {
+			t.Errorf("%s, for a copy from servers with keys: got %v, want %v", c.what, got, want)
 		}
 	}
 }

@@ -24,13 +24,15 @@ func (s *Service) AuthorizeAnonymous(need auth.Action, from *auth.Connection, re
 // AuthorizeAdminOrRootOwner returns an error unless a client with these credentials, as in an auth request, may use the admin commands
 // that concern the whole server.
 //
-// Operators may use them. So may the owner of the root znode, as in ZooKeeper. But anyone can make up a login and take
+// Operators with the given right may use them. So may the owner of the root znode, as in ZooKeeper. But anyone can make up a login and take
 // over a root whose ACL is open, so the owner must also have the given permissions on all other znodes.
 //
 // If access rules are enforced, only operators are admitted. For rules in dry-run mode (trial = true), CheckCommandRules
 // logs the clients that would be refused.
-func (s *Service) AuthorizeAdminOrRootOwner(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
-	return s.authorizer.AuthorizeAdminOrRootOwner(scheme, credentials, from, remote, everywhere)
+func (s *Service) AuthorizeAdminOrRootOwner(need auth.Action, scheme string, credentials []byte, from *auth.Connection, remote string,
+	everywhere wire.Perms,
+) error {
+	return s.authorizer.AuthorizeAdminOrRootOwner(need, scheme, credentials, from, remote, everywhere)
 }
 
 // CheckCommandRules returns an error if the access rules keep a client with these credentials from an admin command that concerns all

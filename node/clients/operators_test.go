@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/internal/state"
+	"github.com/zabkeeper/zabkeeper/tree"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -62,5 +64,53 @@ func TestOnlyOperatorsBecomeSuper(t *testing.T) {
 	srv.settle()
 	if got := strings.Join(client.replies(), " "); got != "-4:-115" {
 		t.Errorf("a client that is no operator got %s", got)
+	}
+}
+
+// The server has no files, so NONODE (-101) shows that it has looked for them.
+func TestAnAddressIsNoKey(t *testing.T) {
+	type request struct {
+		op   wire.OpCode
+		body []byte
+	}
+	logIn := func(scheme, credentials string) request {
+		return request{wire.OpAuth, (&wire.AuthPacket{Scheme: []byte(scheme), Auth: []byte(credentials)}).Append(nil)}
+	}
+	copyAll, promote := request{wire.OpCopy, (&wire.CopyRequest{}).Append(nil)}, logIn(wire.SchemeOperator, "")
+	invite := func(flags wire.CreateFlags) []byte {
+		return (&wire.CreateRequest{Path: []byte(tree.PathInvitations + "00"), ACL: wire.NewACLs(wire.WorldAnyone(wire.PermRead)), Flags: flags}).Append(nil)
+	}
+	lease := invite(wire.FlagEphemeral)
+	leaseInMulti := wire.AppendMultiEnd(append(wire.AppendMultiOp(nil, wire.OpCreate), lease...))
+	for name, test := range map[string]struct {
+		requests      []request
+		open, withKey string
+	}{
+		"copy":                 {[]request{copyAll}, "1:-101", "1:-102"},
+		"copy after promotion": {[]request{promote, copyAll}, "1:-101", "1:-102"},
+		"copy with a password": {[]request{logIn("digest", "super:test"), promote, copyAll}, "1:-101", "1:-101"},
+		"lease":                {[]request{{wire.OpCreate2, lease}}, "1:0", "1:-102"},
+		"lease in a multi":     {[]request{promote, {wire.OpMulti, leaseInMulti}}, "1:0", "1:-102"},
+		"inviting a server":    {[]request{{wire.OpCreate2, invite(wire.FlagPersistent)}}, "1:0", "1:0"},
+		"restore":              {[]request{{wire.OpMirror, (&wire.MirrorRequest{}).Append(nil)}}, "1:0", "1:0"},
+	} {
+		for needsKeys, want := range map[bool]string{false: test.open, true: test.withKey} {
+			srv := newServer(t, func(o *Options) {
+				providers, err := auth.New(auth.Options{SuperDigest: "super:D/InIHSb7yEEbrWz8b9l71RjZJU="}) // super:test
+				require.NoError(t, err)
+				o.Auth, o.PeersNeedKeys, o.Operators = providers, needsKeys, auth.AdminAddresses{netip.MustParsePrefix("10.0.0.1/32")}
+			})
+			client := srv.dial()
+			client.in = wire.EndFrame((&wire.ConnectRequest{TimeoutMs: 10_000, HasReadOnly: true, Operator: true}).Append(wire.BeginFrame(client.in)), 0)
+			srv.settle()
+			client.readConnectResponse()
+			var got []string
+			for _, r := range test.requests {
+				client.write(1, r.op, r.body)
+				srv.settle()
+				got = client.replies()
+			}
+			require.Equal(t, []string{want}, got, "%s; the servers need keys: %v", name, needsKeys)
+		}
 	}
 }

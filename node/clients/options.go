@@ -80,6 +80,8 @@ type Options struct {
 	Files      Files
 	// PeersEncrypt says that the servers encrypt between them. A copy of the data must then be encrypted too.
 	PeersEncrypt bool
+	// PeersNeedKeys is that of auth.Gate.
+	PeersNeedKeys bool
 	// Word answers a four-letter word, given the bytes that follow it, or returns how many more bytes it needs. It may
 	// block. If it is nil, four-letter words are not supported.
 	Word func(c *Conn, word string, rest []byte) (reply string, more int)

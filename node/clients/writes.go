@@ -54,6 +54,9 @@ func (c *Conn) handleWrite(r *pipeline.Request, body []byte) {
 		}
 	}
 	if r.Code == wire.OK {
+		r.Code = c.client.CheckLease(r.Op, body)
+	}
+	if r.Code == wire.OK {
 		r.Forbidden = c.client.CheckWriteAccessRules(r.Op, body, c.parentExists)
 	}
 	if r.Forbidden.Enforced() {

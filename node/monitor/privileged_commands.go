@@ -15,14 +15,15 @@ import (
 // commands are in commands.go.
 type privilegedCommand struct {
 	name, short, method string
+	right               auth.Action
 	needsOnAll          wire.Perms // the permissions that the command needs on all znodes
 	run                 func(*Monitor, http.ResponseWriter, *http.Request) (object, error)
 }
 
 var privilegedCommands = []privilegedCommand{
-	{"restore", "rest", http.MethodPost, wire.PermAll, (*Monitor).commandRestore},
-	{"shed_connections", "shed", http.MethodPost, 0, (*Monitor).commandShed},
-	{"snapshot", "snap", http.MethodGet, wire.PermRead, (*Monitor).commandSnapshot},
+	{"restore", "rest", http.MethodPost, auth.Manage, wire.PermAll, (*Monitor).commandRestore},
+	{"shed_connections", "shed", http.MethodPost, auth.Manage, 0, (*Monitor).commandShed},
+	{"snapshot", "snap", http.MethodGet, auth.Copy, wire.PermRead, (*Monitor).commandSnapshot},
 }
 
 // errResponseSent is returned by a command that has already written its HTTP response.
@@ -58,7 +59,7 @@ func (m *Monitor) authorize(c *privilegedCommand, from *auth.Connection, r *http
 	if err := m.clients.CheckCommandRules(c.name, scheme, credentials, from, r.RemoteAddr); err != nil {
 		return unauthorized(scheme, err)
 	}
-	if err := m.clients.AuthorizeAdminOrRootOwner(scheme, credentials, from, r.RemoteAddr, c.needsOnAll); err != nil {
+	if err := m.clients.AuthorizeAdminOrRootOwner(c.right, scheme, credentials, from, r.RemoteAddr, c.needsOnAll); err != nil {
 		return unauthorized(scheme, err)
 	}
 	return nil

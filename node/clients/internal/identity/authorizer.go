@@ -13,7 +13,7 @@ import (
 // and the access rules.
 type Authorizer struct {
 	providers *auth.Providers
-	operators auth.AdminAddresses
+	gate      auth.Gate
 	settings  tree.Settings
 	state     *state.Shared
 	log       *clientlog.Log
@@ -21,18 +21,17 @@ type Authorizer struct {
 }
 
 // NewAuthorizer returns the Authorizer of a server.
-func NewAuthorizer(providers *auth.Providers, operators auth.AdminAddresses, settings tree.Settings, shared *state.Shared, log *clientlog.Log,
+func NewAuthorizer(gate auth.Gate, settings tree.Settings, shared *state.Shared, log *clientlog.Log,
 	audit *audittrail.Trail,
 ) *Authorizer {
-	return &Authorizer{providers, operators, settings, shared, log, audit}
+	return &Authorizer{gate.Logins, gate, settings, shared, log, audit}
 }
 
 // Rules returns the access rules in force; nil for none.
 func (a *Authorizer) Rules() *access.Rules { return a.providers.Policy().Rules }
 
 func (a *Authorizer) admit(need auth.Action, from *auth.Connection, ids []tree.Identity) *auth.RefusalError {
-	gate := auth.Gate{Logins: a.providers, Operators: a.operators}
-	return gate.Admit(need, from, ids)
+	return a.gate.Admit(need, from, ids)
 }
 
 // AuthorizeAnonymous returns nil if a client without a login may do what the given auth.Action describes. Otherwise it logs and

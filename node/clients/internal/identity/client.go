@@ -24,6 +24,7 @@ type Client struct {
 	admitted bool // authentication is not enforced, or has succeeded
 	backsUp  bool // it has logged in as one of the users for backups
 	hasToken bool // see SetHasBackupToken
+	promoted bool // it is the super user only by wire.SchemeOperator
 	access   accessState
 
 	command  bool // it claims to be one of zabkeeper's commands for operators

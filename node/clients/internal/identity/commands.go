@@ -13,9 +13,11 @@ import (
 )
 
 // AuthorizeAdminOrRootOwner returns an error unless a client with these credentials may use the admin commands for the whole server. The
-// client must be an operator, or else own the root znode and have the given permissions on all znodes. If access rules
+// client must be an operator with the given right, or else own the root znode and have the given permissions on all znodes. If access rules
 // are enforced, it must be an operator.
-func (a *Authorizer) AuthorizeAdminOrRootOwner(scheme string, credentials []byte, from *auth.Connection, remote string, everywhere wire.Perms) error {
+func (a *Authorizer) AuthorizeAdminOrRootOwner(need auth.Action, scheme string, credentials []byte, from *auth.Connection, remote string,
+	everywhere wire.Perms,
+) error {
 	ids, err := a.providers.Identify(scheme, credentials, from)
 	if err != nil {
 		a.logFailedLogin(remote, err)
@@ -24,15 +26,15 @@ func (a *Authorizer) AuthorizeAdminOrRootOwner(scheme string, credentials []byte
 	if refusal := a.checkRequiredLogin(from, ids); refusal != nil {
 		return a.logRefusal(refusal, remote)
 	}
-	switch {
-	case a.admit(auth.Manage, from, ids) == nil:
+	switch refusal := a.admit(need, from, ids); {
+	case refusal == nil, !a.Rules().Enforced() && a.hasPermsOnWholeTree(ids, everywhere):
 		return nil
+	case refusal == auth.ErrAddressIsNoKey:
+		return a.logRefusal(refusal, remote)
 	case a.Rules().Enforced(): // the ACLs no longer say who may see everything
 		return a.logRefusal(errOnlyOperators, remote)
-	case !a.hasPermsOnWholeTree(ids, everywhere):
-		return a.logRefusal(auth.ErrNotOwner, remote)
 	}
-	return nil
+	return a.logRefusal(auth.ErrNotOwner, remote)
 }
 
 func (a *Authorizer) checkRequiredLogin(from *auth.Connection, ids []tree.Identity) *auth.RefusalError {

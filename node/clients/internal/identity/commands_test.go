@@ -25,9 +25,9 @@ func TestGovernIgnoresOwnersUnderRulesInForce(t *testing.T) {
 		providers, err := auth.New(auth.Options{Policy: current})
 		require.NoError(t, err)
 		log := clientlog.New(new(zerolog.Nop()), new(counters.Counters), func() time.Duration { return 0 })
-		authorizer := NewAuthorizer(providers, nil, 0, state.New(replica.NewState()), log, nil)
+		authorizer := NewAuthorizer(auth.Gate{Logins: providers}, 0, state.New(replica.NewState()), log, nil)
 
-		err = authorizer.AuthorizeAdminOrRootOwner("digest", []byte("app:secret"), &auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", wire.PermRead)
+		err = authorizer.AuthorizeAdminOrRootOwner(auth.Copy, "digest", []byte("app:secret"), &auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", wire.PermRead)
 		require.ErrorIs(t, err, want)
 	}
 }

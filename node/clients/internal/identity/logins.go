@@ -62,6 +62,7 @@ func (c *Client) Authenticate(body []byte) (code wire.ErrorCode, answered bool) 
 // credentials, if its client is already an operator.
 func (c *Client) identify(scheme string, credentials []byte) ([]tree.Identity, error) {
 	if scheme == wire.SchemeOperator && c.command && c.May(auth.Manage) {
+		c.promoted = c.promoted || !auth.IsSuperUser(c.list)
 		return []tree.Identity{tree.Super}, nil
 	}
 	if scheme == wire.SchemeBackup && c.hasToken {

@@ -34,7 +34,7 @@ func NewServer(t testing.TB, o auth.Options) *Server {
 	first.Watches = tree.NewWatchRegistry()
 	s := &Server{State: state.New(first), t: t}
 	s.Log = clientlog.New(new(zerolog.Nop()), new(counters.Counters), func() time.Duration { return 0 })
-	s.authorizer = identity.NewAuthorizer(providers, nil, 0, s.State, s.Log, nil)
+	s.authorizer = identity.NewAuthorizer(auth.Gate{Logins: providers}, 0, s.State, s.Log, nil)
 	return s
 }
 

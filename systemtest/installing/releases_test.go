@@ -198,7 +198,7 @@ check
 `
 
 // TestUpgradeOfPackages sets up a cluster with the package and the page of the last release, and upgrades it to today's package by hand,
-// under load and with kills. TestUpgradeWithAnsible uses the playbook.
+// under load and with kills. TestSafeguards uses the playbook.
 func TestUpgradeOfPackages(t *testing.T) {
 	t.Parallel()
 	needMachines(t)

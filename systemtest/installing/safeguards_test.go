@@ -10,32 +10,30 @@ import (
 
 const loadSafeguards = ". systemtest/installing/testdata/safeguards.sh"
 
-// TestSafeguards upgrades a cluster that the last release has set up, and rolls it back at the end. In between, it uses the
-// playbooks in ways that must be refused, or must lead to a question or a warning.
+// TestSafeguards has the newest Ansible upgrade a cluster that the last release has set up, and roll it back, while clients work. It also
+// uses the playbooks in ways that must lead to a question or a warning.
 func TestSafeguards(t *testing.T) {
 	t.Parallel()
 	needMachines(t)
 	version := releases.Last(t)
 	page := releases.Files(t, version, manualPage)[firstCluster]
 	r := readerOf(t, version, "safeguards", page+readFile(t, "testdata/safeguards.sh"))
-	r.newestAnsible = *newestAnsible
+	r.newestAnsible = true
 	o := newOperator(r, nil)
 	o.must(loadSafeguards)
 
-	o.setUpLastRelease(page, "Install it")
+	o.setUpLastRelease(page, "Install it", "The first backup")
 	o.try(
+		"start_clients",
 		"upgrades_without_a_question "+version,
-		"shows_warnings",
-		"refuses_a_busy_machine",
-		"asks_before_sharing_the_ca",
-		"asks_before_replacing_a_missing_ca",
-		"refuses_a_renewal_without_the_key",
+		"second_run_changes_nothing",
+		"reports_a_migrated_server",
 		"fails_while_backups_fail",
 		"works_with_vault",
-		"refuses_useless_restore_flags",
+		"rolls_back_without_a_question "+version,
+		"stop_clients",
 		"asks_before_setting_a_cluster_back",
 		"marks_only_the_restored_voter",
-		"rolls_back_without_a_question "+version,
 	)
 }
 

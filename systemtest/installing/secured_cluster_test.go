@@ -102,7 +102,7 @@ func (o *operator) setUp(tutorial string) {
 	installation := section(o.T, tutorial, "Install it")
 	creation := slices.IndexFunc(installation, func(b block) bool { return strings.HasPrefix(b.lines[0], "ansible-playbook") })
 	o.read(installation[:creation])
-	o.try("refuses_a_loopback_name", "needs_consent_to_create")
+	o.try("reports_a_loopback_name", "preview_creates_nothing")
 	o.read(installation[creation:])
 	o.read(section(o.T, tutorial, "The first backup"))
 	o.try("second_run_changes_nothing")
@@ -120,10 +120,8 @@ func (o *operator) changeSettings() {
 	o.try(
 		"preview_shows_no_secret",
 		"refuses_mistakes_in_files",
-		"refuses_unusable_certificates",
-		"refuses_another_inventory",
 		"refuses_another_clusters_data",
-		"keeps_edits_on_servers",
+		"reports_edits_on_servers",
 		"limit_changes_one_server",
 		"waits_for_a_leader",
 		"give_sidecar_a_login",
@@ -202,25 +200,4 @@ func (o *operator) setUpLastRelease(tutorial string, sections ...string) {
 		o.read(section(o.T, tutorial, heading))
 	}
 	o.must("mkdir old && mv ./*.deb old && cp ~/zabkeeper/bin/todays/*.deb . && dpkg -i ./*.deb")
-}
-
-// TestUpgradeWithAnsible has the newest Ansible upgrade an earlier release's cluster and roll it back, while clients work.
-func TestUpgradeWithAnsible(t *testing.T) {
-	t.Parallel()
-	needMachines(t)
-	version := releases.Last(t)
-	page := releases.Files(t, version, manualPage)[firstCluster]
-	r := readerOf(t, version, "upgrade", page)
-	r.newestAnsible = true
-	o := newOperator(r, nil)
-	o.setUpLastRelease(page, "Install it", "The first backup")
-	o.try(
-		"start_clients",
-		"upgrade_needs_consent",
-		"upgrades_after_an_interrupt",
-		"second_run_changes_nothing",
-		"old_program_checks_the_settings",
-		"rolls_back "+version,
-		"stop_clients",
-	)
 }

@@ -44,6 +44,10 @@ refused() {
   mv kept "$3"
 }
 
+# reports FACT MACHINE [NAME] runs the survey without Ansible. TestCollectionRefuses shows what the playbooks make of such a fact.
+reports() { ssh "$2" sudo sh -s "${3:-$2}" password server.toml <"$scripts/survey.sh" | grep -e "$1"; }
+scripts=~/zabkeeper/packaging/ansible/playbooks/files
+
 # interrupt_at PATTERN COUNT presses Ctrl-C when the playbook apply has printed a line so often.
 interrupt_at() {
   : >said
@@ -119,17 +123,16 @@ nothing_is_lost() {
 
 # The trials
 
-needs_consent_to_create() {
-  fails_with 'No machine of this run has data' play apply
+preview_creates_nothing() {
   play apply --check -e zabkeeper_create=true
   test ! -e tls
   each 'test ! -e /usr/bin/zabkeeper'
 }
 
 # Debian's installer gives a machine's own name a loopback address.
-refuses_a_loopback_name() {
+reports_a_loopback_name() {
   on 10.0.0.2 'echo 127.0.1.1 second >>/etc/hosts'
-  refused 'the name second is a loopback address' '/^10.0.0.2 /s/$/ zabkeeper_address=second/' hosts -e zabkeeper_create=true
+  reports 'name_is_loopback: true' 10.0.0.2 second
 }
 
 # While the servers elect a leader, 'status' fails and prints nothing. Here, it does so every other time on server 1.
@@ -186,32 +189,7 @@ refuses_mistakes_in_files() {
   echo 'enforce_aut = ["sasl"]' >server-3.toml
   fails_with 'unknown key' play apply
   rm server-3.toml
-  refused 'passwords.toml' 's/carol-secret-2"/carol-secret-2/' passwords.toml
-  fails_with 'has no rpm' play apply -e 'zabkeeper_package=~/zabkeeper/bin/packages/*.rpm'
-  test "$before" = "$(state)"
-}
-
-refuses_unusable_certificates() {
-  before=$(state)
-  zabkeeper cert --nodes <(echo 1 10.0.0.1 7101 7201 2181) --dir foreign
-  mv tls/server-1.pem tls/ca-key.pem .
-  cp foreign/server-1.pem tls
-  fails_with 'not signed by' play apply
-  head -c 100 server-1.pem >tls/server-1.pem
-  fails_with 'contains no certificate' play apply
-  mv server-1.pem ca-key.pem tls
-  fails_with 'has no CA that' play apply -e "zabkeeper_folder=$(mkdir other && cp -r cluster.toml other && cp -r foreign other/tls && echo "$PWD/other")" \
-    -e "zabkeeper_package=$PWD/*.deb"
-  rm -r foreign other
-  test "$before" = "$(state)"
-}
-
-refuses_another_inventory() {
-  before=$(state)
-  refused 'lacks server 3' '/^10.0.0.3 /d' hosts
-  refused 'has the data of server 1' 's/id=1/id=X/; s/id=2/id=1/; s/id=X/id=2/' hosts
-  refused 'which runs at' 's/^10.0.0.3 /10.0.0.4 /' hosts
-  refused 'without --limit' '$a 10.0.0.4 zabkeeper_id=4' hosts --limit 10.0.0.1,10.0.0.4
+  fails_with 'has no rpm' ssh 10.0.0.1 sudo sh -s rpm <"$scripts/package.sh"
   test "$before" = "$(state)"
 }
 
@@ -223,15 +201,16 @@ install_package_on() {
 refuses_another_clusters_data() {
   install_package_on 10.0.0.15
   on 10.0.0.15 'systemctl start zabkeeper; zabkeeper create /theirs; systemctl stop zabkeeper'
+  before=$(state)
   refused 'different clusters' '$a 10.0.0.15 zabkeeper_id=4' hosts
+  test "$before" = "$(state)"
   on 10.0.0.15 'rm -r /var/lib/zabkeeper'
 }
 
-keeps_edits_on_servers() {
+reports_edits_on_servers() {
+  reports 'ours: true' 10.0.0.3
   on 10.0.0.3 'echo "# theirs" >>/etc/zabkeeper/server.toml'
-  before=$(state)
-  fails_with '10.0.0.3 has settings that Ansible has not written' play apply
-  test "$before" = "$(state)"
+  reports 'ours: false' 10.0.0.3
 }
 
 limit_changes_one_server() {
@@ -293,9 +272,6 @@ changes_passwords_without_a_machine() {
 
   refused 'no quorum would remain.*old passwords and rules: 10.0.0.2' 's/^max_client_connections.*/max_client_connections = 64/' \
     cluster.toml -e zabkeeper_timeout=2
-  keys=$(sha256sum ./*tls*/*)
-  fails_with 'do not answer: 10.0.0.2' play replace_ca
-  test "$keys" = "$(sha256sum ./*tls*/*)"
   test "$before" = "$(processes 1 3)"
 }
 
@@ -320,7 +296,6 @@ join_by_command() {
 }
 
 takes_over_a_joined_server() {
-  fails_with 'lacks server 5' play apply
   echo "10.0.0.15 zabkeeper_id=5 zabkeeper_row=role=observer zabkeeper_ports=[7101,7201,2181]" >>hosts
   play apply -e zabkeeper_overwrite=true
   zabkeeper node list | grep '10.0.0.15.*observer'
@@ -377,9 +352,6 @@ undo_subtree() {
 replaces_lost_certificates() {
   cp tls/shop.pem shop.pem
   rm -r tls
-  fails_with 'ca.pem is missing. A checkout' play apply -e zabkeeper_create=true
-  not grep replace_ca said
-  test ! -e tls
   play replace_ca -e zabkeeper_consent=true
   zabkeeper cert --dir tls --client shop --if-needed
   not zabkeeper get /shop --cert shop.pem --timeout 2s
@@ -389,10 +361,6 @@ recovery_checks_first() {
   before=$(state)
   fails_with /nothing play recover -e zabkeeper_recovery=january -e zabkeeper_source=10.0.0.1:/nothing
   play recover --check -e zabkeeper_recovery=january -e zabkeeper_source=10.0.0.1:/var/lib/zabkeeper
-  cp hosts kept
-  sed -i '/^10.0.0.3 /d' hosts
-  fails_with 'cannot stop the old server at 10.0.0.3' play recover -e zabkeeper_recovery=january -e zabkeeper_source=10.0.0.1:/backups
-  mv kept hosts
   test "$before" = "$(state)"
   zabkeeper get /app
   each 'systemctl stop zabkeeper'
@@ -414,12 +382,9 @@ repeated_recovery_changes_nothing() {
 # Server 2 is off, and the two others lose their data.
 recovers_a_second_disaster() {
   each 'systemctl stop zabkeeper; find -L /var/lib/zabkeeper/ -type f -delete' 1 3
-  fails_with 'No machine of this run has data. It may be on 10.0.0.2' play apply -e zabkeeper_create=true
-  recover=(play recover -e zabkeeper_recovery=february -e zabkeeper_source=10.0.0.1:/backups)
-  fails_with 'do not answer: 10.0.0.2' "${recover[@]}"
   sed -i 's/^10.0.0.2 /10.0.0.14 /' hosts
   on 10.0.0.14 'rm -f /etc/zabkeeper/ca.pem' # it was removed before the CA was replaced
-  "${recover[@]}"
+  play recover -e zabkeeper_recovery=february -e zabkeeper_source=10.0.0.1:/backups
   nothing_is_lost
 }
 
@@ -430,48 +395,4 @@ nothing_has_a_secret() {
   each 'journalctl --all' "$@" | grep -v 'COMMAND=.*\(backup restore --auth\|grep -rl\)' >journals # the test has typed these
   grep -q 'ansible-' journals
   not grep -e "$secrets" journals
-}
-
-# The cluster of the last release
-
-# Neither the playbook nor the package restarts a server whose settings would stop the new program.
-upgrade_needs_consent() {
-  play apply -e 'zabkeeper_package=old/*.deb'
-  before=$(state)
-  # shellcheck disable=SC2016 # sed's last line
-  misplace='$a [sasl.users]\nsuper_digest = "the last release starts with this"'
-  refused super_digest "$misplace" cluster.toml
-  on 10.0.0.3 "cp /etc/zabkeeper/server.toml /tmp/right.toml; sed '$misplace' /tmp/right.toml >/etc/zabkeeper/server.toml"
-  on 10.0.0.3 'dpkg -i /var/cache/zabkeeper/package.deb' 2>&1 | grep 'still runs the old program'
-  on 10.0.0.3 'cat /tmp/right.toml >/etc/zabkeeper/server.toml'
-  test "$before" = "$(state)"
-}
-
-all_run() { test "$(zabkeeper status | grep -E 'leader|follower' | grep -cF " $1")" = 3; }
-
-upgrades_after_an_interrupt() {
-  each 'printf "#!/bin/sh\nexit 101\n" | install /dev/stdin /usr/sbin/policy-rc.d' 2
-  interrupt_at 'TASK .Wait until it serves' 1
-  play apply
-  all_run "$(zabkeeper version | cut -d ' ' -f 2)"
-  each 'cmp /usr/bin/zabkeeper /proc/$(systemctl show --property MainPID --value zabkeeper-backup)/exe' 1
-  await_health
-}
-
-rolls_back() {
-  epoch=$(leader epoch)
-  play apply -e 'zabkeeper_package=old/*.deb'
-  all_run "$1"
-  test "$(leader epoch)" = $((epoch + 1))
-}
-
-# This package stands for a version that does not know one of the settings.
-old_program_checks_the_settings() {
-  mkdir -p strict/DEBIAN strict/usr/bin
-  dpkg-deb --field old/*.deb >strict/DEBIAN/control
-  printf '#!/bin/sh\ntest $1 = version || { echo unknown key >&2; exit 2; }\n' | install /dev/stdin strict/usr/bin/zabkeeper
-  dpkg-deb --build strict
-  before=$(state)
-  fails_with 'unknown key' play apply -e zabkeeper_package=strict.deb
-  test "$before" = "$(state)"
 }

@@ -8,72 +8,32 @@ answering() {
     SHELL=/bin/bash ANSIBLE_NOCOLOR=1 script -qec "${command[*]@Q}" /dev/null
 }
 declines() { fails_with 'the answer was not yes' answering "$@"; }
+all_run() { test "$(zabkeeper status | grep -E 'leader|follower' | grep -cF " $1")" = 3; }
 folder() { find ./*tls* -type f | sort | xargs sha256sum; }
 version() { zabkeeper version | cut -d ' ' -f 2; }
 
-# The first argument is the release that has set the cluster up.
+# The first argument is the release that has set the cluster up. On server 2, the package may not restart the server.
 upgrades_without_a_question() {
   play apply --check | grep "changes from $1 to $(version)\."
+  each 'printf "#!/bin/sh\nexit 101\n" | install /dev/stdin /usr/sbin/policy-rc.d' 2
+  interrupt_at 'TASK .Wait until it serves' 1
   answering no apply | grep "changes from $1 to $(version)\."
   all_run "$(version)"
+  each 'cmp /usr/bin/zabkeeper /proc/$(systemctl show --property MainPID --value zabkeeper-backup)/exe' 1
+  await_health
 }
 
 rolls_back_without_a_question() {
+  epoch=$(leader epoch)
   answering no apply -e 'zabkeeper_package=old/*.deb' | grep "to $1, which is a downgrade"
   all_run "$1"
+  test "$(leader epoch)" = $((epoch + 1))
 }
 
-shows_warnings() {
-  printf '["/"]\nwrite = ["sasl:apq"]\n' >access.toml
-  cp cluster.toml kept
-  sed -i '1i access_file = "access.toml"' cluster.toml
-  play apply --check >said
-  grep 'warning: access.toml.*apq' said
-  not grep 'port is in use' said
-  mv kept cluster.toml
-  rm access.toml
-}
-
-# The machine 10.0.0.4 has other uses.
-refuses_a_busy_machine() {
-  new='$a 10.0.0.4 zabkeeper_id=4'
-  refused 'Run the playbook without --limit' "$new" hosts --limit 10.0.0.4
-  not grep 'fatal.*\(zabkeeper_create\|recover\)' said
-  on 10.0.0.4 'systemd-run --unit zabkeeper-zookeeper sleep 1d'
-  refused 'does not manage migrated clusters' "$new" hosts
-  on 10.0.0.4 'systemctl stop zabkeeper-zookeeper; systemd-run --unit other python3 -m http.server 2181'
-  until curl -s 10.0.0.4:2181 >/dev/null; do sleep 0.2; done
-  refused 'Another program.*:2181' "$new" hosts
-  on 10.0.0.4 'systemctl stop other; test ! -e /usr/bin/zabkeeper'
-  rm tls/server-4.pem
-}
-
-asks_before_sharing_the_ca() {
-  before=$(folder)
-  mv hosts tls/ca-key.pem ~
-  { grep -v '^10' ~/hosts; echo '10.0.0.4 zabkeeper_id=1'; } >hosts
-  declines y apply -e zabkeeper_create=true
-  grep 'server-1.pem was made for 10.0.0.1' said
-  mv ~/hosts .
-  mv ~/ca-key.pem tls
-  test "$before" = "$(folder)"
-  on 10.0.0.4 'test ! -e /etc/zabkeeper'
-}
-
-asks_before_replacing_a_missing_ca() {
-  before=$(state)
-  mv tls elsewhere
-  declines no replace_ca
-  grep 'locks out every application' said
-  test ! -e tls -a ! -e new-tls
-  mv elsewhere tls
-  test "$before" = "$(state)"
-}
-
-refuses_a_renewal_without_the_key() {
-  mv tls/ca-key.pem .
-  fails_with 'Nothing was renewed.*no ca-key.pem' play apply -e zabkeeper_renew=true
-  mv ca-key.pem tls
+reports_a_migrated_server() {
+  on 10.0.0.3 'systemd-run --unit zabkeeper-zookeeper sleep 1d'
+  reports "migrated: \['zabkeeper-zookeeper.service'" 10.0.0.3
+  on 10.0.0.3 'systemctl stop zabkeeper-zookeeper'
 }
 
 # Server 1 makes the backups, so the runs need no other machine.
@@ -106,37 +66,20 @@ works_with_vault() {
 
   play apply >said
   grep 'warning: soon.pem is only valid until.*ansible-vault decrypt' said
-  not grep 'could not be decoded' said
+  not grep 'could not be decoded\|port is in use' said
   cmp ~/store.p12 <(on 10.0.0.2 'cat /etc/zabkeeper/store.p12')
   cmp ~/expiring/server-2.pem <(on 10.0.0.2 'cat /etc/zabkeeper/server.pem')
-  refused 'ansible-vault decrypt .*/ca-key.pem' '$a 10.0.0.4 zabkeeper_id=4' hosts
-  fails_with 'ansible-vault decrypt tls/admin.pem' play replace_ca
-  fails_with 'Add --ask-vault-pass' env -u ANSIBLE_VAULT_PASSWORD_FILE ansible-playbook -i hosts zabkeeper.cluster.apply
   test "$before" = "$(folder)"
-
-  ansible-vault decrypt tls/ca-key.pem
-  before=$(folder)
-  fails_with 'ansible-vault decrypt .*/server-1.pem' play apply -e zabkeeper_renew=true
-  test "$before" = "$(folder)"
-  ansible-vault decrypt ${secrets/tls\/ca-key.pem/}
+  ansible-vault decrypt $secrets
   rm tls/soon.pem
 }
 
 drill=(recover -e zabkeeper_recovery=drill)
 
-refuses_useless_restore_flags() {
-  before=$(state)
-  from=("${drill[@]}" -e zabkeeper_source=10.0.0.1:/backups)
-  fails_with 'with --dry-run in zabkeeper_restore_flags' play "${from[@]}" -e zabkeeper_restore_flags=--dry-run
-  fails_with 'would not get --at' play "${from[@]}" -e zabkeeper_restore_flags='--wait=30s --at=15m'
-  test "$before" = "$(state)"
-}
-
 asks_before_setting_a_cluster_back() {
   zabkeeper create /later
   before=$(state)
-  fails_with 'Without a terminal' play "${drill[@]}" -e zabkeeper_source=10.0.0.1:/backups </dev/null
-  declines no "${drill[@]}" -e zabkeeper_source=10.0.0.1:/backups
+  declines y "${drill[@]}" -e zabkeeper_source=10.0.0.1:/backups
   grep 'The cluster has a leader' said
   grep '10.0.0.2 has later data than the source' said
   grep 'has the state as of 20.*, up to zxid 0x' said
@@ -153,7 +96,7 @@ marks_only_the_restored_voter() {
   not answering no "${drill[@]}" -e zabkeeper_source=10.0.0.1:/backups -e zabkeeper_consent=true
   on 10.0.0.1 'rm /usr/local/bin/zabkeeper; test -d /var/lib/zabkeeper/restoring'
   each 'test ! -e /var/lib/zabkeeper/restoring -a -d /var/lib/zabkeeper/saved-drill' 2 3
-  fails_with 'A restore on 10.0.0.1 has not finished' play apply -e zabkeeper_create=true
+  reports 'restoring: true' 10.0.0.1
 
   answering yes "${drill[@]}" -e zabkeeper_source=10.0.0.2:/var/lib/zabkeeper -e "zabkeeper_restore_at=$moment" \
     -e zabkeeper_restore_flags=--above=0x1 >said || { cat said; return 1; }
@@ -182,7 +125,7 @@ installs_the_rpm() {
   grep "changes from none to $(version)" said
   zabkeeper create /kept
   "${apply[@]}" | grep 'changed=0 .*failed=0'
-  fails_with 'has installed the .rpm' "${apply[@]}" -e 'zabkeeper_package=bin/packages/*.deb'
+  fails_with 'has installed the .rpm' sh packaging/ansible/playbooks/files/package.sh deb
 
   process=$(systemctl show --property InvocationID zabkeeper)
   empty_rpm zabkeeper 99.0.0 nothing

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Installs the Debian packages that 'make test-all' needs: ZooKeeper and its clients, Maven, a Kerberos server, Prometheus,
+# Installs the Debian packages that 'make test-all' needs: ZooKeeper and its clients, a Kerberos server, Prometheus,
 # a browser. It names them first, and neither starts nor enables their services. Does nothing if all are installed.
-# With arguments, it installs those packages instead.
+# It stops if Java or Maven is too old. With arguments, it only installs those packages.
 set -euo pipefail
-packages=(default-jdk-headless maven python3-venv python3-kazoo python3-pure-sasl python3-kerberos zookeeper libcurator-recipes-java
+packages=(python3-venv python3-kazoo python3-pure-sasl python3-kerberos zookeeper libcurator-recipes-java
   krb5-kdc krb5-admin-server krb5-user tmux zsh git chromium prometheus rpm gcc libc6-dev libssl-dev dpkg-dev debootstrap
   systemd-container nftables iproute2 strace openssh-client qemu-user curl jq openssl valgrind logrotate sudo ansible-core)
 declare -A service_of=([krb5-kdc]=krb5-kdc [krb5-admin-server]=krb5-admin-server [prometheus]=prometheus [logrotate]=logrotate
   [haproxy]=haproxy [etcd-server]=etcd)
-if [ $# -gt 0 ]; then packages=("$@"); fi
+if [ $# -gt 0 ]; then packages=("$@"); else "$(dirname "$0")/need_java.sh"; fi
 
 installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
 missing=()

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that 'make applications' needs, unless they are there. Maven and pip download the programs.
 set -euo pipefail
+"$(dirname "$0")/../need_java.sh"
 packages=()
-command -v javac >/dev/null || packages+=(default-jdk-headless)
-command -v mvn >/dev/null || packages+=(maven)
 python3 -c 'import ensurepip' 2>/dev/null || packages+=(python3-venv)
 compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || packages+=(postgresql)
 if [ ${#packages[@]} = 0 ]; then exit 0; fi

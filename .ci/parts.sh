@@ -12,7 +12,7 @@ computing_parts=(lint simulator proof cost exports platforms)
 
 if $full; then
   sensitive_parts+=(race) # beside the many servers of this tier, it would starve
-  waiting_parts+=(footprint mutants long site)
+  waiting_parts=(playbooks "${waiting_parts[@]}" footprint mutants long site)
 else
   waiting_parts=(race "${waiting_parts[@]}")
 fi
@@ -91,10 +91,23 @@ part_race() {
   CGO_ENABLED=0 go_test -gcflags=-d=checkptr ./internal/network/socket
 }
 
-# The unit tests, with the long ones that 'make test' skips, except for the simulator's. Some of tree's are too slow for part 'race'.
+# The unit tests that 'make test' skips or the quick tier shortens, except for the simulator's.
 part_long() {
-  check go_test -count=1 -p 2 $(unit_packages | grep -vE '/zabkeeper/(node/sim|tree)$')
-  go_test -gcflags=-d=checkptr ./tree
+  local folder
+  for folder in $(unit_packages | cut -s -d / -f 4- | grep -vxE 'node/sim|tree|internal/longtests'); do
+    check run_marked "$folder" 'longtests[.]Mark|testing[.]Short'
+  done
+  # The race detector would check tree's unsafe pointers, but these tests are too slow for it.
+  run_marked tree 'longtests[.](Mark|SkipUnderRace)' -gcflags=-d=checkptr
+}
+
+# run_marked FOLDER PATTERN FLAG... runs the tests whose code matches the pattern. It fails if the match is in another function.
+run_marked() {
+  local names
+  names=$(find "$1" -maxdepth 1 -name '*_test.go' -exec cat {} + |
+    awk -F '[ (]' -v mark="$2" '/^func / { name = $2 } $0 ~ mark { print (name ~ /^Test/ ? name : "?") }' | sort -u | paste -s -d '|')
+  [[ $names != *'?'* ]] || { echo "in $1, move the mark of a long test into the test's own function" >&2; return 1; }
+  [ -z "$names" ] || go_test -count=1 -run "^($names)\$" "${@:3}" "./$1"
 }
 
 # TestSeeds has seeds 1 to 6 in each mode, and 'make test' has 7 and 8. The full tier adds more.
@@ -140,7 +153,19 @@ part_site() { make --no-print-directory site; }
 
 part_migration() { system_test systemtest/migration; }
 
-part_installing() { system_test systemtest/installing; }
+# The tests of systemtest/installing that are about the playbooks. Only the full tier runs them apart from the others.
+playbook_tests='^Test(SecuredCluster|Safeguards|Collection.*|Recovery.*|EveryVariableIsInTheManual|ApplicationsConnect)$'
+playbook_tests+='|^TestPages(OfReleases)?$/^(first-cluster|ansible)(.md)?$'
+
+part_playbooks() { isolated_test -run "$playbook_tests" ./systemtest/installing; }
+
+part_installing() {
+  if $full; then
+    isolated_test -skip "$playbook_tests" ./systemtest/installing
+  else
+    system_test systemtest/installing
+  fi
+}
 
 part_compatibility() { system_test systemtest/compatibility; }
 

@@ -9,6 +9,7 @@ part_prepare() {
   check link_program
   check compile ./...
   wait $!
+  if includes installing playbooks; then make --no-print-directory -s packages; fi
   if includes race; then CGO_ENABLED=1 compile -race $(race_packages); fi
   if $full && includes system; then
     GOARCH=arm64 go build -o /dev/null .
@@ -24,7 +25,7 @@ download() {
   local tools=(gotestsum)
   if includes lint; then tools+=(golangci-lint); fi
   if includes exports; then tools+=(apidiff); fi
-  if includes installing; then tools+=(nfpm); fi
+  if includes installing playbooks; then tools+=(nfpm); fi
   if includes faults race proof cost "${waiting_parts[@]}"; then ./systemtest/install.sh; fi
   make --no-print-directory -s "${tools[@]/#/bin/tools/}"
   [ "$chosen" = " ${all_parts[*]} " ] || return 0 # in a shorter run, tests fetch what they use

@@ -2,9 +2,8 @@
 
 # go_test is 'go test' with a summary that names each skipped test and its reason. It leaves the tests' events in the file $events.
 go_test() {
-  local short=-short timeout=25m
+  local short=-short timeout=25m # the hosted workflow's limits follow these
   if $full; then short= timeout=45m; fi
-  if $full && [ "$part" = installing ]; then timeout=90m; fi # TestSecuredCluster runs Ansible about 60 times, one after the other
   events=$(mktemp "$logs/$part.XXXX.json")
   "$top/bin/tools/gotestsum" --format pkgname --format-hide-empty-pkg --jsonfile "$events" -- -vet=off -timeout $timeout $short "$@"
 }

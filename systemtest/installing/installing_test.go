@@ -68,8 +68,11 @@ OK: 1 server
 /var/lib/zabkeeper/log
 `
 
-// packages builds the packages once, and returns their directory.
+// packages builds the packages once, and returns their directory. CI builds them beforehand, because two of its parts use them at once.
 var packages = sync.OnceValues(func() (string, error) {
+	if built := os.Getenv("ZABKEEPER_TEST_PACKAGES"); built != "" {
+		return built, nil
+	}
 	if out, err := exec.Command("make", "-C", "../..", "packages").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("make packages: %w\n%s", err, out)
 	}

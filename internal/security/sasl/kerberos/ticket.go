@@ -4,21 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/go-krb5/krb5/iana/errorcode"
 	"github.com/go-krb5/krb5/messages"
-	"github.com/go-krb5/krb5/service"
 	"github.com/go-krb5/krb5/types"
 	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 )
 
 // skewMax is how much the clocks of client and server may differ.
 const skewMax = 5 * time.Minute
-
-// replayCacheMu makes it atomic to look up an authenticator in the library's replay cache and to add it.
-var replayCacheMu sync.Mutex
 
 // verify decrypts a ticket and its authenticator, and checks them as in RFC 4120, section 3.2.3.
 func (m *Mechanism) verify(req *messages.APReq, client netip.Addr) error {
@@ -40,11 +35,8 @@ func (m *Mechanism) verify(req *messages.APReq, client netip.Addr) error {
 	if claimed := req.Authenticator.CRealm; claimed != ticket.CRealm {
 		return fmt.Errorf("%w: the client claims the realm %q, but its ticket has %q", sasl.ErrRefused, claimed, ticket.CRealm)
 	}
-	// The server name in a ticket is not encrypted, so a replay could change it. The cache therefore gets the name
-	// whose key decrypted the ticket.
-	replayCacheMu.Lock()
-	defer replayCacheMu.Unlock()
-	if service.GetReplayCache(skewMax).IsReplay(m.name, req.Authenticator) {
+	made := req.Authenticator.CTime.Add(time.Duration(req.Authenticator.Cusec) * time.Microsecond)
+	if !usedAuthenticators.add(req.EncryptedAuthenticator.Cipher, made.Add(skewMax), time.Now) {
 		return refusal("the token was used before", nil)
 	}
 	return nil

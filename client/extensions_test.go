@@ -261,3 +261,13 @@ func TestUnsupportedParentsKeepTheirCause(t *testing.T) {
 		require.ErrorContains(w, err, "set Options.StepwiseParents")
 	})
 }
+
+func TestLeaseEndsWithClose(t *testing.T) {
+	c, err := client.Dial(t.Context(), client.Options{Servers: []string{startNode(t)}})
+	require.NoError(t, err)
+	until, _ := c.Lease()
+	require.NotZero(t, until)
+	require.NoError(t, c.Close(t.Context()))
+	until, _ = c.Lease()
+	require.Zero(t, until)
+}

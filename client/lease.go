@@ -78,6 +78,9 @@ func (c *Client) Lease() (until time.Time, shortened <-chan struct{}) {
 	if c.lease.shortened == nil {
 		c.lease.shortened = make(chan struct{})
 	}
+	if c.closing {
+		return time.Time{}, c.lease.shortened
+	}
 	return c.lease.until, c.lease.shortened
 }
 

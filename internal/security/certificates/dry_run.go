@@ -25,8 +25,8 @@ var ErrNotTrusted = errors.New("it is not signed by one of the trusted certifica
 func (m *Manager) Rehearse(ctx context.Context, host string) error {
 	ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 	defer cancel()
-	// This configuration skips Options.CheckClient, which needs a real connection. Skipping it hides no failure,
-	// because it accepts every certificate that is valid for the host.
+	// This configuration skips Options.CheckClient, which needs a real connection. The caller checks the names
+	// in DialingCertificate instead.
 	acceptor := cmp.Or(m.acceptor, m)
 	acceptor.mu.Lock()
 	server := acceptor.server.Clone()

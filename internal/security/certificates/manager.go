@@ -41,6 +41,8 @@ type Options struct {
 	// current one passes, the current one stays in use. DialledAs may block.
 	RehearseRenewals bool
 	DialledAs        func() []string
+	// CheckRenewal can reject a certificate for dialing that has passed the dry run. It may block, and may be nil.
+	CheckRenewal func(current, renewed *x509.Certificate) error
 
 	// Expired is called if the program's own certificate has expired when New reads it. If it is nil, New returns an
 	// error instead.
@@ -54,6 +56,8 @@ type Options struct {
 
 	// otherTrusted is the other role's Trusted, which decides the dry run of a renewed certificate.
 	otherTrusted string
+	// onlyRole is the role of a Manager from NewForRoles, and otherwise x509.ExtKeyUsageAny.
+	onlyRole x509.ExtKeyUsage
 }
 
 // Manager holds the certificates in use. It is safe for concurrent use.
@@ -68,9 +72,9 @@ type Manager struct {
 	fileVersions string    // identifies the versions of the files at the last try
 	failure      string    // why the changed files could not be used at the last try; "" if they could
 	server       *tls.Config
-	own          *tls.Certificate // this program's certificate and key; nil for none
-	roots        *x509.CertPool   // nil means the system's authorities
-	trusted      []*x509.Certificate
+	keyPair
+	roots   *x509.CertPool // nil means the system's authorities
+	trusted []*x509.Certificate
 
 	trustedAsOf string // the fileVersions with which the trust store was read
 	// dryRun is not nil while a renewed certificate is being tested in a dry run. Handshakes wait for this context,
@@ -95,7 +99,7 @@ func (m *Manager) load() error {
 	if m.sharedHost != "" {
 		return m.loadSecrets()
 	}
-	own, err := m.readOwn()
+	keys, err := m.readKeys()
 	trustErr := m.loadTrusted()
 	if err != nil {
 		return fmt.Errorf("certificate: %w", err)
@@ -103,10 +107,10 @@ func (m *Manager) load() error {
 	if trustErr != nil {
 		return trustErr
 	}
-	if m.options.RehearseRenewals && m.own != nil && !sameChain(own, m.own) {
-		m.startDryRun(own)
+	if m.options.RehearseRenewals && m.own != nil && !keys.equal(m.keyPair) {
+		m.startDryRun(keys)
 	} else {
-		m.use(own)
+		m.use(keys)
 	}
 	return nil
 }
@@ -142,31 +146,43 @@ func (m *Manager) loadTrusted() error {
 	}
 	m.roots, m.trusted = roots, trusted
 	m.trustedAsOf = m.fileVersions
-	m.use(m.own)
+	m.use(m.keyPair)
 	return nil
 }
 
-// use sets the certificate for all later handshakes, and applies the current authorities to them. The certificate may
-// be nil.
-func (m *Manager) use(own *tls.Certificate) {
+// use sets the keys for all later handshakes, and applies the current authorities to them.
+func (m *Manager) use(keys keyPair) {
 	server := &tls.Config{MinVersion: max(m.options.VersionMin, tls.VersionTLS12), CipherSuites: m.options.Ciphers,
 		ClientAuth: m.options.ClientAuth, ClientCAs: m.roots}
-	if own != nil {
-		server.Certificates = []tls.Certificate{*own}
+	if keys.own != nil {
+		server.Certificates = []tls.Certificate{*keys.own}
 	}
-	m.own, m.server = own, server
+	m.keyPair, m.server = keys, server
 }
 
-func (m *Manager) readOwn() (*tls.Certificate, error) {
+func (m *Manager) readKeys() (keys keyPair, _ error) {
 	o := &m.options
 	if o.Certificate == "" {
-		return nil, nil //nolint:nilnil // there need not be one
+		return keyPair{}, nil
 	}
 	s, err := readStore(o.Certificate, o.Password)
 	if err != nil {
-		return nil, err
+		return keyPair{}, err
 	}
-	own := s.own
+	key := s.keyFor(cmp.Or(o.onlyRole, x509.ExtKeyUsageServerAuth))
+	if keys.own, err = m.completeKey(s, key); err != nil {
+		return keyPair{}, err
+	}
+	keys.dialing = keys.own
+	if other := s.keyFor(cmp.Or(o.onlyRole, x509.ExtKeyUsageClientAuth)); other != key {
+		keys.dialing, err = m.completeKey(s, other)
+	}
+	return keys, err
+}
+
+// completeKey checks a key of a store, which may be nil. Options.Key takes its place.
+func (m *Manager) completeKey(s *store, own *tls.Certificate) (*tls.Certificate, error) {
+	o := &m.options
 	if o.Key != "" {
 		b, err := readFile(o.Key)
 		if err != nil {
@@ -184,9 +200,6 @@ func (m *Manager) readOwn() (*tls.Certificate, error) {
 	}
 	if len(own.Certificate) == 0 {
 		return nil, fmt.Errorf("%s: %w", o.Certificate, errNoCertificate)
-	}
-	if own.Leaf, err = x509.ParseCertificate(own.Certificate[0]); err != nil {
-		return nil, err
 	}
 	if !isPair(own) {
 		return nil, fmt.Errorf("%s: %w", o.Certificate, errors.Join(append(s.unreadable, errOtherKey)...))
@@ -319,10 +332,20 @@ func (m *Manager) clientFor(host string, checkNames func(*x509.Certificate) erro
 			}
 			return nil
 		}}
-	if m.own != nil {
-		own := m.own
+	if own := m.dialing; own != nil {
 		// Send the certificate even if the server does not list its authority.
 		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
 	}
 	return c
+}
+
+// DialingCertificate returns the certificate with which the program dials, or nil.
+func (m *Manager) DialingCertificate() *x509.Certificate {
+	dialer := cmp.Or(m.dialer, m)
+	dialer.mu.Lock()
+	defer dialer.mu.Unlock()
+	if dialer.dialing == nil {
+		return nil
+	}
+	return dialer.dialing.Leaf
 }

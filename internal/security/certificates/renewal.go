@@ -32,15 +32,18 @@ func sameChain(a, b *tls.Certificate) bool {
 }
 
 // startDryRun decides in the background whether to use a renewed certificate. mu is held.
-func (m *Manager) startDryRun(renewed *tls.Certificate) {
-	current, next := m.copyWith(m.own), m.copyWith(renewed)
-	until := nextDate(slices.Concat(parseChain(m.own), parseChain(renewed), m.trusted))
+func (m *Manager) startDryRun(renewed keyPair) {
+	current, next := m.copyWith(m.keyPair), m.copyWith(renewed)
+	until := nextDate(slices.Concat(parseChain(m.own), parseChain(renewed.own), parseChain(renewed.dialing), m.trusted))
 	dryRun, done := context.WithTimeout(context.Background(), dryRunWait)
 	m.dryRun = dryRun
 	go func() {
 		defer done()
 		m.reloadOtherRole()
 		err := whyWorse(next, current, m.options.DialledAs())
+		if check := m.options.CheckRenewal; err == nil && check != nil && m.options.onlyRole != x509.ExtKeyUsageServerAuth {
+			err = check(current.dialing.Leaf, renewed.dialing.Leaf)
+		}
 		if err != nil && next.Rehearse(context.Background(), "") == nil {
 			until = time.Now().Add(namesEvery)
 		}
@@ -86,9 +89,9 @@ func (m *Manager) dryRunAsAny(hosts []string) (err error) {
 
 // copyWith returns a copy of the Manager with another certificate, for a dry run. The copy does not reload the files.
 // mu is held.
-func (m *Manager) copyWith(own *tls.Certificate) *Manager {
+func (m *Manager) copyWith(keys keyPair) *Manager {
 	c := &Manager{options: m.options, roots: m.roots, dialer: m.dialer, acceptor: m.acceptor, lastCheck: time.Now().Add(time.Hour)}
-	c.use(own)
+	c.use(keys)
 	return c
 }
 

@@ -2,12 +2,14 @@ package certificates
 
 import (
 	"cmp"
+	"crypto/x509"
 	"time"
 )
 
 // NewForRoles returns a Manager that accepts connections with the files of one Options, and dials with those of another.
 func NewForRoles(accepting, dialing Options) (*Manager, error) {
 	accepting.otherTrusted, dialing.otherTrusted = dialing.Trusted, accepting.Trusted
+	accepting.onlyRole, dialing.onlyRole = x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
 	acceptor, err := New(accepting)
 	if err != nil {
 		return nil, err

@@ -98,7 +98,7 @@ func (m *Manager) loadSecrets() error {
 	if own == nil {
 		return fmt.Errorf("%s is empty; make a secret with 'openssl rand -hex 32'", m.options.Trusted)
 	}
-	m.own, m.roots = own, roots
+	m.keyPair, m.roots = keyPair{own, own}, roots
 	m.server = &tls.Config{MinVersion: tls.VersionTLS13, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: roots,
 		Certificates: []tls.Certificate{*own}}
 	return nil

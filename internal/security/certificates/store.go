@@ -24,7 +24,8 @@ const storeBytesMax = 16 << 20
 
 // store is the content of a file.
 type store struct {
-	own          *tls.Certificate // nil for none
+	own          *tls.Certificate   // the default key; nil for none
+	keys         []*tls.Certificate // those among which keyFor chooses, in the order of the file
 	certificates []*x509.Certificate
 	unreadable   []error // why other certificates in the file were skipped
 
@@ -61,7 +62,10 @@ func (s *store) checkIssuers(roots *x509.CertPool) error {
 }
 
 func (s *store) hasKeyOf(c *x509.Certificate) bool {
-	return s.own != nil && isPair(&tls.Certificate{PrivateKey: s.own.PrivateKey, Leaf: c})
+	usable := []*tls.Certificate{s.own, s.keyFor(x509.ExtKeyUsageServerAuth), s.keyFor(x509.ExtKeyUsageClientAuth)}
+	return slices.ContainsFunc(usable, func(key *tls.Certificate) bool {
+		return key != nil && isPair(&tls.Certificate{PrivateKey: key.PrivateKey, Leaf: c})
+	})
 }
 
 // ErrRevocationList is what Options.Skipped gets for a trust store with a revocation list.
@@ -151,7 +155,7 @@ func decodePKCS12(b []byte, password string) (*store, error) {
 		s := &store{own: chainOf(key, all), certificates: all, trustEntries: markedAsTrusted(b, password, all)}
 		s.hasTrustEntries = len(s.trustEntries) > 0
 		if !isPair(&tls.Certificate{PrivateKey: key, Leaf: leaf}) { // the format prescribes no order
-			s.own = cmp.Or(chooseKey([]crypto.PrivateKey{key}, all), s.own)
+			s.own = cmp.Or(defaultKey(withChains([]crypto.PrivateKey{key}, all)), s.own)
 		}
 		return s, nil
 	}
@@ -176,26 +180,32 @@ func decodePKCS12(b []byte, password string) (*store, error) {
 			keys = append(keys, key)
 		}
 	}
-	s.own = chooseKey(keys, s.certificates)
+	s.keys = withChains(keys, s.certificates)
+	s.own = defaultKey(s.keys)
 	return s, nil
 }
 
-// chooseKey returns the first key whose certificate has not expired, with its chain. If all have expired, it returns
-// one of those. It returns nil if no key has a certificate.
-func chooseKey(keys []crypto.PrivateKey, all []*x509.Certificate) (expired *tls.Certificate) {
+// withChains returns each key with each of its certificates, and their chains.
+func withChains(keys []crypto.PrivateKey, all []*x509.Certificate) (chains []*tls.Certificate) {
 	for _, key := range keys {
 		for _, c := range all {
-			if !isPair(&tls.Certificate{PrivateKey: key, Leaf: c}) {
-				continue
+			if isPair(&tls.Certificate{PrivateKey: key, Leaf: c}) {
+				chains = append(chains, chainOf(key, withIssuers(c, all)))
 			}
-			own := chainOf(key, withIssuers(c, all))
-			if time.Now().Before(c.NotAfter) {
-				return own
-			}
-			expired = own
 		}
 	}
-	return expired
+	return chains
+}
+
+// defaultKey returns the first key whose certificate has not expired. If all have expired, it returns the last one, and nil if
+// there is none.
+func defaultKey(keys []*tls.Certificate) (key *tls.Certificate) {
+	for _, key = range keys {
+		if time.Now().Before(key.Leaf.NotAfter) {
+			break
+		}
+	}
+	return key
 }
 
 // withIssuers returns a certificate, followed by the chain of its issuers, as far as the given list contains them.
@@ -215,6 +225,9 @@ func withIssuers(c *x509.Certificate, all []*x509.Certificate) []*x509.Certifica
 
 func chainOf(key crypto.PrivateKey, all []*x509.Certificate) *tls.Certificate {
 	c := &tls.Certificate{PrivateKey: key}
+	if len(all) > 0 {
+		c.Leaf = all[0]
+	}
 	for _, o := range all {
 		c.Certificate = append(c.Certificate, o.Raw)
 	}
@@ -231,7 +244,6 @@ func decodeJKS(b []byte, password string) (*store, error) {
 		return nil, fmt.Errorf("wrong password, or a damaged JKS file: %w", err)
 	}
 	s := &store{}
-	expired := false // the certificate in s.own has expired
 	for _, alias := range ks.Aliases() {
 		if !ks.IsPrivateKeyEntry(alias) {
 			e, err := ks.GetTrustedCertificateEntry(alias)
@@ -258,11 +270,11 @@ func decodeJKS(b []byte, password string) (*store, error) {
 		if err != nil {
 			return nil, fmt.Errorf("entry %s: %w", alias, err)
 		}
-		if len(e.CertificateChain) > 0 && (s.own == nil || expired) {
-			s.own = chainOf(key, s.certificates[first:])
-			expired = time.Now().After(s.certificates[first].NotAfter)
+		if len(e.CertificateChain) > 0 {
+			s.keys = append(s.keys, chainOf(key, s.certificates[first:]))
 		}
 	}
+	s.own = defaultKey(s.keys)
 	return s, nil
 }
 

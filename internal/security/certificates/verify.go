@@ -47,8 +47,7 @@ func FileIsValidFor(file, password, host string) bool {
 	if s.own == nil { // its key is in another file
 		return ValidFor(s.certificates[0], host) == nil
 	}
-	leaf, err := x509.ParseCertificate(s.own.Certificate[0])
-	return err == nil && ValidFor(leaf, host) == nil
+	return ValidFor(s.keyFor(x509.ExtKeyUsageServerAuth).Leaf, host) == nil
 }
 
 // ValidFor checks whether a certificate names a host. As in ZooKeeper, the common name counts if the

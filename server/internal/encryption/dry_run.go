@@ -47,13 +47,21 @@ func TryHandshakes(ctx context.Context, c *config.Config, t *config.Table, host 
 		return mistakes, warnings
 	}
 	warnings = addUnusableCAWarnings(warnings, certs)
-	if err = certs.Rehearse(ctx, host); err == nil {
+	err = certs.Rehearse(ctx, host)
+	mayWork := false
+	if err == nil && serverTLS.CheckHosts {
+		mayWork, err = serverNames{c: c, table: t}.checkDialingCertificate(certs.DialingCertificate())
+		// The certificate may name a host that only the others know. A single server calls no other, or has members that its table lacks.
+		mayWork = mayWork || host == "" || len(t.Rows) == 1
+	}
+	if err == nil {
 		return mistakes, warnings
 	}
 	problem := config.Problem{Value: "TLS between servers", What: err.Error()}
 	switch {
 	case !serverTLS.Enabled:
 		problem.Fix = "correct that before the servers begin to use TLS"
+	case mayWork:
 	case errors.Is(err, certificates.ErrNotTrusted) && certs.MayTrustOthersOnly(len(t.Rows)):
 		problem.Fix = "make sure that the other servers trust it"
 	default:

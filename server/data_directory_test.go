@@ -147,6 +147,16 @@ func TestServerThatWasLeftWithoutDataAwaitsCallers(t *testing.T) {
 	require.False(t, p.waitsForPeersBeforeBootstrap())
 }
 
+func TestLoneServerAwaitsCallersIfOthersCanReachIt(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for address, waits := range map[string]bool{"localhost:2181": false, "[::1]:2181": false, ":2181": true, "192.0.2.1:2181": true} {
+		p, err := Resolve(Flags{Data: "data", ClientAddress: address})
+		require.NoError(t, err)
+		require.Equal(t, waits, p.waitsForPeersBeforeBootstrap(), address)
+	}
+	require.True(t, resolveZooCfg(t, "dataDir=data\n").waitsForPeersBeforeBootstrap())
+}
+
 func TestRelativeDataBesideTheSettings(t *testing.T) {
 	dir := t.TempDir()
 	writeFiles(t, dir, map[string]string{"server.toml": "data = 'data'", "zoo.cfg": "dataDir=data\nclientPort=2181"})

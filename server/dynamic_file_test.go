@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -32,7 +33,7 @@ func TestDynamicFileFollowsTheMembers(t *testing.T) {
 			t.Errorf("%v: got\n%s\nwant\n%s", err, got, want)
 		}
 	}
-	f := dynamicFile{path: file, lastText: before}
+	f := dynamicFile{fs: vfs.OS{}, own: ownTextRecordIn(t.TempDir()), path: file, lastText: before}
 	if err := f.update(2, members); err != nil { // this server was removed
 		t.Fatal(err)
 	}
@@ -59,7 +60,7 @@ func TestDynamicFileKeepsServerZero(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "zoo.cfg.dynamic")
 	for _, before := range []string{line, strings.Replace(line, "participant", "observer", 1)} {
 		require.NoError(t, os.WriteFile(file, []byte(before), 0o600))
-		f := dynamicFile{path: file, lastText: before, serverZero: true}
+		f := dynamicFile{fs: vfs.OS{}, own: ownTextRecordIn(t.TempDir()), path: file, lastText: before, serverZero: true}
 		require.NoError(t, f.update(wire.NumberOfZero, members))
 		if got, err := os.ReadFile(file); err != nil || string(got) != line+"server.2=b:1:2:participant;b:2181\n" {
 			t.Errorf("%v: got\n%s", err, got)

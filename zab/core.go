@@ -168,6 +168,9 @@ func New(o Options, rec Recovered) *Core {
 			c.membersAtStart = rec.Committed.Members
 		}
 	}
+	if o.TableUnedited {
+		c.membersAtStart = o.Table
+	}
 	for _, r := range rec.Tail {
 		c.tail.append(r)
 		c.noteConfiguration(r)

@@ -41,6 +41,9 @@ type Options struct {
 	// TableRewritten is set if the file with the table is updated when the members change. After such a change this table is
 	// outdated, and no longer causes a change of the members.
 	TableRewritten bool
+	// TableUnedited is set if that file has the text that this server has last written. The members may have changed since, so
+	// the table asks for nothing (rule own-text-is-no-edit).
+	TableUnedited bool
 	// EarlierTables has the servers of the node tables that this server knows, by their hashes. An edited table removes
 	// only members that the previous table listed. If EarlierTables is nil, it removes every member that it lacks.
 	EarlierTables map[uint64][]zxid.ServerID

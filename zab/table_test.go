@@ -242,6 +242,22 @@ func TestRewrittenTableIsOutdated(t *testing.T) {
 	}
 }
 
+// The server has crashed after a change of the members, and before it could update its file.
+func TestOwnTextIsNoEdit(t *testing.T) {
+	for _, unedited := range []bool{false, true} {
+		s := leaderWithEditedTable(t, 1, 2)
+		options := s.opt
+		options.TableRewritten, options.TableUnedited = true, unedited
+		cfg := threeVoters()
+		cfg.Table = 6
+		s.Core = New(options, Recovered{Committed: cfg})
+		s.Follow(2)
+		s.follow.upToDate = true
+		s.checkServing()
+		require.Equal(t, unedited, s.TableRequest() == nil)
+	}
+}
+
 // A server that began empty, or that has missed a change of the members, learns only when it begins to serve which members
 // its file was written for.
 func TestRewrittenTableOfALateServer(t *testing.T) {

@@ -55,6 +55,7 @@ func (r *Roster) AdoptTableForLostVoter(lost zxid.ServerID, table []zab.Member, 
 	o.Table = table
 	o.Contacts = contacts
 	o.TableHash = hash
+	o.TableUnedited = false
 	r.SetOptions(o)
 	return true
 }

@@ -44,6 +44,7 @@ var kinds = map[string]kind{
 	"joined.token":    serversData,
 	"listens-at":      serversData,
 	"tables":          serversData,
+	"own-text":        serversData,
 	protection.File:   serversData,
 	"unused-line":     serversData,
 	"earlier-reading": serversData, // nothing reads it, but a directory may have it

@@ -9,6 +9,8 @@ const (
 	Procedure = "docs/operate/disaster-recovery.md#which-copy-is-the-newest"
 	// WhatToDo is the overview of incidents.
 	WhatToDo = "docs/operate/disaster-recovery.md#what-to-do-when"
+	// FailedDisk is the procedure for a server that has stopped because of its disk.
+	FailedDisk = "docs/operate/damage.md#a-running-server-stops"
 	// NoLeader has the way out of an interrupted bootstrap.
 	NoLeader = "docs/troubleshooting.md#there-is-no-leader"
 )

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strconv"
 	"strings"
 	"sync"
@@ -116,7 +117,8 @@ type Flags struct {
 	ca, cert, key      string
 	// dialer is the TLS dialer of the cluster that Find returned last. It is a pointer so that Flags stays comparable.
 	dialer   *client.Dialer
-	plain    bool // see DropInheritedTLS
+	plain    bool           // see DropInheritedTLS
+	borrowed *borrowedFiles // nil unless the command is a health check
 	notice   autodetectNotice
 	warnings io.Writer // receives warnings about addresses; Environment.Connecting sets it
 }
@@ -399,6 +401,13 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 		return nil
 	}
 	certs, err := certificates.New(o)
+	if !named && byDefault != nil && f.borrowed != nil && !errors.Is(err, fs.ErrPermission) {
+		*f.borrowed = borrowedFiles{file: cmp.Or(o.Certificate, o.Trusted), unusable: err}
+		if err != nil {
+			f.dialer = new(client.Dialer(dialUnverified))
+			return nil
+		}
+	}
 	if err == nil {
 		f.dialer = new(certs.Dial)
 	}

@@ -38,6 +38,7 @@ RTT is the round trip to the leader. LAG is how long a follower takes to get a
 write on its disk. Below the table comes what is wrong: a code, the evidence,
 and the next step. With -o json or yaml, that is in "verdict". Then come the
 recent times of a write and of a disk's sync, and the tree's size beside its limit.
+If you have admin rights, the servers also compare their users and passwords.
 
 --watch keeps running, and follows changes of the members. On a terminal it shows
 each server's leader, and why, until you press q. Elsewhere it prints a line for
@@ -51,8 +52,9 @@ This health check needs no shell. It warns of lag and of a stuck disk.
 
 --may-stop asks the leader whether writes would go on without one server. The leader
 writes a test record, and counts the voters that store it, with their weights and groups.
-It also refuses a server that may not start again, because of a mistake in its files,
-unless you add --for-good. With -o json or yaml, the reason is in "warnings".
+It refuses the last server that serves clients. It also refuses one that may not start
+again, because of a mistake in its files, unless you add --for-good.
+With -o json or yaml, the reason is in "warnings".
 
 Exit status: 0 if a server leads, 1 if none does or it cannot commit, 3 if no server
 answers. With --local: 0 if the server serves clients, 1 if it does not, cannot commit,
@@ -89,16 +91,16 @@ or its disk is stuck. With --may-stop: 0 for yes, 1 for no or if no leader can t
 			switch {
 			case watch:
 				askAll := func(ctx context.Context, known []diagnosis.Server) []diagnosis.Server {
-					return source.nameQuotas(ctx, ask(ctx, known))
+					return source.withOperatorsFacts(ctx, ask(ctx, known))
 				}
-				servers = source.nameQuotas(ctx, servers)
+				servers = source.withOperatorsFacts(ctx, servers)
 				return (&statusWatch{env: env, ask: askAll, asker: source.asker, interval: interval, output: output, servers: servers}).run(ctx)
 			case len(mayStop) > 0:
 				check := newStopCheck(env, source.cluster, timeout)
 				check.Servers, check.ForGood = servers, forGood
 				return printStopVerdict(ctx, env, check, mayStop[0], output)
 			}
-			return showStatus(env, source.nameQuotas(ctx, servers), output)
+			return showStatus(env, source.withOperatorsFacts(ctx, servers), output)
 		},
 	}
 	cmd.Flags().StringVar(&nodes, "nodes", "", "node table with the servers to ask")
@@ -143,6 +145,7 @@ type statusSource struct {
 	// mayBePlain is set if the servers come from a node table, and the TLS settings only from the environment. Those
 	// settings may be meant for another cluster, so plaintext is tried too.
 	mayBePlain bool
+	compared   comparison
 }
 
 func (s *statusSource) asker() remote.Asker {
@@ -250,8 +253,15 @@ const lagWarningMs = 1000
 
 // showLocal checks one server, and names it if it was chosen from a list.
 func showLocal(ctx context.Context, env *cluster.Environment, args []string, timeout time.Duration) error {
-	c, chosen, err := env.Cluster.FindLocal(ctx, args)
+	c, chosen, warning, err := env.Cluster.FindForHealthCheck(ctx, args)
 	if err != nil {
+		return err
+	}
+	if warning != "" {
+		_, _ = fmt.Fprintln(env.Stdout, "Warning:", warning) // package cli reports a failed write
+	}
+	if c == nil {
+		_, err = fmt.Fprintln(env.Stdout, "The server runs, but cannot be asked whether it serves clients.")
 		return err
 	}
 	err = checkLocal(ctx, env, c, timeout)

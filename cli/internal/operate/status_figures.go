@@ -1,12 +1,10 @@
 package operate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
-	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/node/top"
@@ -66,18 +64,7 @@ func (s *statusSource) nameQuotas(ctx context.Context, servers []diagnosis.Serve
 	if !slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.RefusingQuotas() > 0 }) {
 		return servers
 	}
-	var named []string // the login goes only to the addresses that the user has chosen
-	for i := range servers {
-		if !servers[i].Advertised && servers[i].Answered() {
-			named = append(named, servers[i].Address)
-		}
-	}
-	timeout := cmp.Or(s.timeout, remote.AskTime)
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	// A server that hangs must not use up the time, because the others' paths would be lost too.
-	request := top.Request{Op: top.OpQuotas, Quiet: true, TimeoutMs: min(timeout/2, top.DefaultTimeout).Milliseconds()}
-	answer, err := s.cluster.At(named).Top(ctx, request)
+	answer, err := s.askAsOperator(ctx, servers, top.OpQuotas)
 	if err != nil {
 		return servers // the finding has the count, and says how to list the quotas
 	}

@@ -198,8 +198,9 @@ var Catalogue = []Entry{
 		"Run 'zabkeeper listquota' to see each quota's use. Delete znodes that are not needed, or raise the limit with 'zabkeeper setquota'."},
 	{ReapingBehind, Notice, "memory-runs-out", "The removal of empty containers and expired TTL znodes is behind.",
 		"If this lasts, raise reap_max on all servers, or znode.container.maxPerMinute in a zoo.cfg."},
-	{SettingsDiffer, Notice, "the-access-rules-differ", "The servers have different rules or limits, so a request may work at one and fail at another.",
-		"Unless that is intended, give all servers the same values, and restart them one at a time. 'zabkeeper config show' compares all settings."},
+	{SettingsDiffer, Notice, "the-access-rules-differ", "The servers have different rules, limits or logins, so a request may work at one and fail at another.",
+		"Unless that is intended, give all servers the same values. Reload them for users and passwords, or else restart them one at a time. " +
+			"'zabkeeper config show' compares all settings."},
 	{SessionsExpired, Notice, "a-session-has-expired", "Sessions have expired.",
 		"Search the servers' logs for 'session expired', which names each client."},
 }

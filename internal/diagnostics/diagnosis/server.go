@@ -123,6 +123,10 @@ type Server struct {
 	// QuotaPaths names the latest of Self.RefusingQuotas. Only an operator can ask for them.
 	QuotaPaths []string
 
+	// OtherLogins names the settings with users and passwords in which the server differs from most others. Only an operator
+	// can ask for that.
+	OtherLogins []OtherValue
+
 	Clock *Clock // nil if it did not report its time
 	// Guests are the servers that follow this leader without being members. It is only set if they were queried.
 	Guests []Server

@@ -388,3 +388,15 @@ func TestFourLetterWordsAndGarbage(t *testing.T) {
 		_ = nc.Close()
 	}
 }
+
+func TestLeaderWithAnOmissionIsNamed(t *testing.T) {
+	a, b := newFake(t, 1, "follower"), newFake(t, 2, "leader")
+	b.Word("srvr", "This ZooKeeper instance is not currently serving requests\n")
+	b.Word("self", `{"number":2,"mode":"leader","zxid":"0x100000001","omits_protection":true,"why":"the settings omit the access rules"}`)
+	router, err := balancer.New(options(a.row, b.row))
+	require.NoError(t, err)
+	defer router.Close()
+	processes.Eventually(t, "the leader is known", func() bool { return router.Status().Leader == 2 })
+	require.Equal(t, "down", state(router, 2))
+	require.Contains(t, router.Status().Servers[1].Problem, "the settings omit the access rules")
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
 )
@@ -27,7 +28,7 @@ const (
 
 // health is the result of one probe.
 type health struct {
-	role string // empty if the server does not serve clients
+	role string // empty if the server does not serve clients, unless an omission is the reason
 	zxid int64
 	took time.Duration // the time to connect and get the reply
 	err  error
@@ -82,6 +83,9 @@ func (b *Balancer) probe(s *backend) health {
 	tellsCluster := s.cluster != ""
 	b.mu.Unlock()
 	h := b.askRole(s, timeout)
+	if errors.Is(h.err, errNotServing) && !wasHealthy && !isZooKeeper { // a further question must not delay marking a server down
+		return b.askForOmission(s, h, timeout)
+	}
 	if h.err != nil {
 		return h
 	}
@@ -125,6 +129,16 @@ func (b *Balancer) probe(s *backend) health {
 			s.address, id, s.id)}
 	}
 	return h
+}
+
+// askForOmission improves the result for a server that serves no clients, if its settings are the reason. Such a server may lead.
+func (b *Balancer) askForOmission(s *backend, h health, timeout time.Duration) health {
+	self, err := b.o.askSelf(b.ctx, s.address, timeout)
+	if err != nil || !self.status.Omits || self.number != s.id {
+		return h
+	}
+	last, _ := strconv.ParseInt(self.status.Zxid, 0, 64) // 0 only loses against another leader
+	return health{role: self.status.Mode, zxid: last, err: fmt.Errorf("%w: %s", errNotServing, wording.PrintableLine(self.status.Why))}
 }
 
 var (
@@ -215,6 +229,9 @@ func (b *Balancer) update(s *backend, h health) {
 	}
 	s.refused = errors.Is(h.err, errWrongNumber)
 	b.markDown(s, h.err)
+	if h.role != "" && s.awaitsLeader {
+		s.role, s.zxid = h.role, h.zxid
+	}
 }
 
 // markDown keeps new clients away from a server. Its connections may still work, so they stay open. The caller holds

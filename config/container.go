@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	guard "github.com/zabkeeper/zabkeeper/internal/security/protection"
 )
 
 // Container is the configuration that the environment of a ZooKeeper container describes.
@@ -25,6 +27,9 @@ type Container struct {
 	LogLevel string // empty for the default
 	User     int    // user ID that owns the volumes and runs the server
 	Warnings Problems
+
+	// Image says whose variables have become Text.
+	Image guard.Source
 
 	// LogWithData is set if Log may not outlive the container. It then only says where earlier logs are, and the
 	// server keeps its own log in Data.
@@ -117,10 +122,13 @@ func (e *containerEnvironment) translate(img *image) (c *Container, err error) {
 	switch img {
 	case bitnamiImage:
 		c, err = e.bitnami()
+		c.Image = guard.BitnamiImage
 	case confluentImage:
 		c = e.confluent()
+		c.Image = guard.ConfluentImage
 	default:
 		c = e.official()
+		c.Image = guard.OfficialImage
 	}
 	c.Text = e.text.String()
 	c.origins = e.origins

@@ -59,6 +59,8 @@ type Local struct {
 	Blank bool
 	// Full says that the disk cannot store more records, because it is full or stuck.
 	Full bool
+	// Closed says that the settings forbid this server to serve clients. It may vote and lead all the same.
+	Closed bool
 
 	// Electorates are the sets of voters. A winner needs a quorum in each of them.
 	Electorates [][]quorum.Voter
@@ -75,7 +77,7 @@ func (l *Local) differsForPeers(old *Local) bool {
 	if l.Live != old.Live || l.Established != old.Established {
 		return true
 	}
-	return l.Eligible != old.Eligible || l.Full != old.Full
+	return l.Eligible != old.Eligible || l.Full != old.Full || l.Closed != old.Closed
 }
 
 // Suggestion is what the election advises the server to do.

@@ -131,6 +131,7 @@ func (c *Core) sendHeartbeats() {
 		Eligible:    c.eligible() && !c.local.Full,
 		Connected:   c.Connected(),
 		Blank:       c.local.Blank,
+		Closed:      c.local.Closed,
 		Heard:       heard,
 		Priority:    c.opt.Priority,
 	}

@@ -87,6 +87,7 @@ type Message struct {
 	Eligible    bool            // Heartbeat: the sender may campaign, and has disk space for its log
 	Connected   bool            // Heartbeat: the sender hears a quorum
 	Blank       bool            // Heartbeat: the sender's log is empty and it belongs to no cluster
+	Closed      bool            // Heartbeat: the sender's settings forbid it to serve clients; the election ignores this
 	Heard       []zxid.ServerID // Heartbeat: the servers whose heartbeats the sender receives
 	Priority    uint8           // Heartbeat: the caller transfers leadership to the voter with the highest one
 

@@ -76,6 +76,15 @@ func (c *Core) Fit(id zxid.ServerID) bool {
 	return c.up(id) && c.peers[id].heartbeat.Eligible
 }
 
+// Closed reports whether a server's latest heartbeat says that its settings forbid it to serve clients.
+func (c *Core) Closed(id zxid.ServerID) bool {
+	if id == c.opt.Self {
+		return c.local.Closed
+	}
+	p := c.peers[id]
+	return p != nil && p.heartbeat.Closed
+}
+
 // Hears reports whether server id receives the heartbeats of the server 'whom', according to the latest heartbeat from
 // server id.
 func (c *Core) Hears(id, whom zxid.ServerID) bool {

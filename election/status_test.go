@@ -143,3 +143,17 @@ func TestBothConfigurationsLimitTheTreeWhileTheMembersChange(t *testing.T) {
 		require.EqualValues(t, 30, server.QuorumTreeRoom(40))
 	}
 }
+
+// The leader must learn at once that a server serves no clients, because it may be asked whether another one may stop.
+func TestHeartbeatsSayThatAServerIsClosed(t *testing.T) {
+	server := newVoter(3)
+	closed := looks(2)
+	closed.Closed = true
+	server.hear(closed, looks(3))
+	require.Equal(t, []bool{false, true, false, false}, []bool{server.Closed(1), server.Closed(2), server.Closed(3), server.Closed(4)})
+
+	server.Ready()
+	server.change(func(l *Local) { l.Closed = true })
+	require.True(t, server.Closed(1))
+	require.True(t, server.Ready().Send[0].M.Closed)
+}

@@ -27,7 +27,9 @@ func protectionsOf(c *config.Config, rules *access.Rules) (s protection.Settings
 }
 
 func (in input) settingsSource() protection.Source {
-	switch {
+	switch container := in.origin.Container; {
+	case container != nil && in.flags.ZooCfg != container.Own:
+		return container.Image
 	case in.hasZooCfg():
 		return protection.ZooCfg
 	case in.flags.Settings == "":

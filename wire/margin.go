@@ -14,6 +14,8 @@ type StopVerdict struct {
 	MayStop bool   `json:"may_stop"`
 	Why     string `json:"why"`
 	Doubt   string `json:"doubt,omitempty"` // why this voter does not count, such as "is catching up"
+	// Omits is set if the server has told the leader that its settings omit a protection; see ServerStatus.
+	Omits bool `json:"omits_protection,omitempty"`
 	// Pending is set in the leader's own verdict while the other voters are still testing the connections that the next
 	// election would need.
 	Pending bool `json:"pending,omitempty"`

@@ -45,6 +45,10 @@ type ServerStatus struct {
 	// Format is the data format that an operator has turned on; 0 means that none was turned on.
 	Format int `json:"format,omitempty"`
 
+	// Omits is set if the server plays its role in the cluster, but serves no clients, because its settings omit required logins
+	// or access rules. Why then says what to write.
+	Omits bool `json:"omits_protection,omitempty"`
+
 	// HasZero is set if the server's node table has a server 0, which is NumberOfZero in this reply.
 	HasZero bool `json:"has_zero,omitempty"`
 }

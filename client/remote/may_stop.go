@@ -82,6 +82,7 @@ func (check *StopCheck) Ask(ctx context.Context, server string) (*StopAnswer, er
 	if err != nil {
 		return nil, err
 	}
+	check.vetoLastToServe(verdict)
 	answer := &StopAnswer{StopVerdict: verdict}
 	number := serverzero.Shown(verdict.Number, diagnosis.HasZero(check.Servers))
 	for _, risk := range check.restartRisks(ctx, verdict.Number) {

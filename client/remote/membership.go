@@ -174,6 +174,7 @@ func (ms *Membership) Remove(ctx context.Context, names []string) (string, error
 	ensemble := self.Ensemble()
 	known := slices.Concat(ensemble, self.ServerStatus.Ensemble()) // the node table of a copied cluster may omit members
 	numbers := make([]string, len(names))
+	var leaving []uint32
 	for i, name := range names {
 		index := slices.IndexFunc(known,
 			func(s wire.EnsembleServer) bool {
@@ -183,10 +184,14 @@ func (ms *Membership) Remove(ctx context.Context, names []string) (string, error
 			return "", fmt.Errorf("%s is not a member; 'zabkeeper node list' shows them", name)
 		}
 		numbers[i] = fmt.Sprint(known[index].Number)
+		leaving = append(leaving, known[index].Number)
 	}
 	slices.Sort(numbers)
 	if numbers = slices.Compact(numbers); len(numbers) == max(len(ensemble), len(self.Members)) {
 		return "", errors.New("the last member cannot be removed; stop it instead")
+	}
+	if err := ms.keepOneServing(ctx, self, leaving...); err != nil {
+		return "", err
 	}
 	return ms.reconfigure(ctx, self, ensemble, client.Reconfig{Leaving: numbers, IfConfig: client.AnyConfig},
 		func(current []wire.EnsembleServer) bool {

@@ -11,13 +11,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// reachTimeout is how long the method 'reachable' waits for the members. It is short, because a change often concerns a
+// reachTimeout is how long promptAnswers waits for the members. It is short, because a change often concerns a
 // member that is unresponsive.
 const reachTimeout = time.Second
 
-// reachable returns the addresses of those members that reply promptly. If none does, it returns the address of the
-// server in the argument 'contact'.
-func (ms *Membership) reachable(ctx context.Context, contact *Self, members []wire.EnsembleServer) (addresses []string) {
+// promptAnswers returns the status of those members that reply promptly.
+func (ms *Membership) promptAnswers(ctx context.Context, contact *Self, members []wire.EnsembleServer) []*Self {
 	var advertised []string
 	for _, m := range members {
 		advertised = append(advertised, ms.Asker.addressOf(&m))
@@ -25,7 +24,13 @@ func (ms *Membership) reachable(ctx context.Context, contact *Self, members []wi
 	resolver.Await(ctx, advertised...) // slow DNS must not use up the timeout
 	ctx, cancel := context.WithTimeout(ctx, min(reachTimeout, ms.Timeout/4))
 	defer cancel()
-	for _, answer := range ms.Asker.Members(ctx, contact, members, ms.Servers...) {
+	return ms.Asker.Members(ctx, contact, members, ms.Servers...)
+}
+
+// reachable returns the addresses of those members that reply promptly. If none does, it returns the address of the
+// server in the argument 'contact'.
+func (ms *Membership) reachable(ctx context.Context, contact *Self, members []wire.EnsembleServer) (addresses []string) {
+	for _, answer := range ms.promptAnswers(ctx, contact, members) {
 		addresses = append(addresses, answer.Address)
 	}
 	if len(addresses) == 0 {

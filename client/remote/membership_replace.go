@@ -70,6 +70,11 @@ func (ms *Membership) replaceAt(ctx context.Context, running *Self, address stri
 		return 0, fmt.Errorf("the server at %s belongs to another cluster; check the address. "+
 			"Only if that cluster does not need it any more, stop that server, move its data aside, and start it again", address)
 	}
+	if !successor.Serving { // this comes before the advice to stop the old server
+		if err := ms.keepOneServing(ctx, running, member.Number); err != nil {
+			return 0, err
+		}
+	}
 	if successor.Cluster == "" && inService(leader, member) {
 		return 0, ms.stillRuns(member)
 	}

@@ -48,6 +48,7 @@ var allowedImports = map[string][]string{
 	"node/lineage":                  {"node/internal/roster", "tree", "wire", "zab"},
 	"node/replica": {
 		"election",
+		"internal/diagnostics/remedy",
 		"internal/protocol/memberlist",
 		"node/addressing",
 		"node/internal/digests",

@@ -51,7 +51,7 @@ func isMirrorMode(mode state.Mode) bool { return mode == state.Hidden || mode ==
 
 // wantedMode returns the mode in which this server should serve clients now.
 func (e *Engine) wantedMode() state.Mode {
-	if e.whyRefusingClients() != "" {
+	if e.Omission() != "" {
 		return state.Closed
 	}
 	if e.replica.Core().Configuration().AwaitsVoters() {
@@ -73,8 +73,9 @@ func (e *Engine) wantedMode() state.Mode {
 	return state.Hidden
 }
 
-// whyRefusingClients says why this server's settings forbid it to serve clients; "" if they do not (rule omission-opens-nothing).
-func (e *Engine) whyRefusingClients() string {
+// Omission says why this server's settings forbid it to serve clients; "" if they do not (rule omission-opens-nothing).
+// Any goroutine may call it.
+func (e *Engine) Omission() string {
 	if e.opt.Refusal == nil {
 		return ""
 	}

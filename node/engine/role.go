@@ -30,7 +30,7 @@ func (e *Engine) publishRole() {
 	if e.state.Mode() == state.Closed {
 		r.Why = e.RoleReason()
 		r.AwaitsVoters = core.Configuration().AwaitsVoters() && core.Serving()
-		r.Omits = !r.AwaitsVoters && core.Serving() && e.whyRefusingClients() != ""
+		r.Omits = !r.AwaitsVoters && core.Serving() && e.Omission() != ""
 	}
 	if old := e.role.Load(); old == nil || *old != r {
 		// Store a copy. Taking the address of r would move r to the heap, even in the steps that change nothing.

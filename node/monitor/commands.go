@@ -76,7 +76,7 @@ var commands = []command{
 	{"monitor", "mntr", true, (*Monitor).commandMonitor},
 	{"observer_connection_stat_reset", "orst", false, commandNoOp},
 	{"observers", "obsr", false, (*Monitor).commandObservers},
-	{"ruok", "", false, commandNoOp},
+	{"ruok", "", true, (*Monitor).commandRuok},
 	{"server_stats", "srvr", false, func(m *Monitor, _ *http.Request) (object, error) { return m.serverStats(), nil }},
 	{"set_trace_mask", "stmk", true, (*Monitor).commandSetTraceMask},
 	{"stat_reset", "srst", false, func(m *Monitor, _ *http.Request) (object, error) {
@@ -99,6 +99,16 @@ var commands = []command{
 var ListingZnodes = []string{"dump", "watches", "wchc", "watches_by_path", "wchp"}
 
 func commandNoOp(*Monitor, *http.Request) (object, error) { return nil, nil }
+
+func (m *Monitor) commandRuok(*http.Request) (object, error) {
+	if err := m.checkSettingsAllowClients(); err != nil {
+		return nil, &commandError{http.StatusServiceUnavailable, err.Error()}
+	}
+	if m.status().Mode == state.Closed {
+		return nil, errNotServing
+	}
+	return nil, nil
+}
 
 // AdminCommandHandler is like AdminCommandHandlerFor, but for a caller that knows nothing about the connections on which HTTP requests
 // arrive. So the sender of a request gets rights only from its login, and none from its connection.

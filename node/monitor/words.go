@@ -3,6 +3,7 @@ package monitor
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -32,9 +33,21 @@ func (m *Monitor) setTraceMask(b []byte) string {
 	return strconv.FormatInt(mask, 10)
 }
 
+// checkSettingsAllowClients is the answer to ruok. Charts take that for readiness, so a rolling restart would otherwise spread an
+// omission to all servers.
+func (m *Monitor) checkSettingsAllowClients() error {
+	if m.standIn != nil || m.engine.Omission() == "" {
+		return nil
+	}
+	return errors.New("this server serves no clients: " + m.engine.Omission())
+}
+
 func (m *Monitor) answerFourLetterWord(word string, c *clients.Conn) string {
 	switch word {
 	case "ruok":
+		if err := m.checkSettingsAllowClients(); err != nil {
+			return err.Error() + "\n"
+		}
 		return "imok"
 	case "isro":
 		return [...]string{

@@ -9,8 +9,8 @@ import (
 )
 
 // electionFlagFields returns the flags of an election message, the lowest bit first.
-func electionFlagFields(m *election.Message) [5]*bool {
-	return [...]*bool{&m.Established, &m.Live, &m.Eligible, &m.Connected, &m.Blank}
+func electionFlagFields(m *election.Message) [6]*bool {
+	return [...]*bool{&m.Established, &m.Live, &m.Eligible, &m.Connected, &m.Blank, &m.Closed}
 }
 
 // electionElements are [type, server number, epoch, counter, round, role,

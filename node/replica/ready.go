@@ -135,6 +135,7 @@ func (r *Replica) updateElectionState() {
 	local.Blank = r.core.Blank()
 	local.Eligible = r.core.Eligible()
 	local.Full = r.diskFull || r.core.Stuck()
+	local.Closed = r.opt.Omits != nil && r.opt.Omits()
 	if r.serversChanged {
 		r.serversChanged = false
 		local.Electorates = r.core.Electorates()

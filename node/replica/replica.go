@@ -26,6 +26,8 @@ type Options struct {
 	ApplyCostMax int
 	Reaping      ReaperOptions
 	Reconfig     Reconfig
+	// Omits reports whether this server's settings omit a protection, so that it serves no clients. It may be nil.
+	Omits func() bool
 	// MayReconfigure can refuse the members that a reconfig asks for; nil allows all.
 	MayReconfigure func(current, next []zab.Member) bool
 	// NameGuests gets the members that a permitted reconfig asks for, if their quorum is not up to date. It reports whether that

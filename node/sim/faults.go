@@ -233,6 +233,7 @@ func (w *World) replaceDirectory(s *server) {
 	w.check.archiveLog(s)
 	s.fs, s.disk = vfs.NewMemory(), nil
 	s.incarnation++
+	s.ownTable = 0
 	s.damaged, s.unusable, s.fileDamage = false, false, fileDamage{}
 	s.configureToJoin()
 }

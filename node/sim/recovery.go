@@ -68,6 +68,7 @@ func (w *World) endFaultsAndCheckRecovery() {
 	}
 	if len(healthy) == len(w.servers) {
 		w.maybeCheckElectionRanking(w.randomStream(87))
+		w.maybeRollOutOmission(w.randomStream(123))
 	}
 }
 

@@ -43,10 +43,12 @@ type server struct {
 	wallOffset  int64   // ms
 	secrets     *rand.Rand
 	incarnation byte
-	table       table // its node table
-	rewritten   table // the table that the next start reads, if the file has changed since the last start
-	reread      table // the changed table, if the running process has read it
-	joins       bool  // started with --join
+	table       table  // its node table
+	rewritten   table  // the table that the next start reads, if the file has changed since the last start
+	reread      table  // the changed table, if the running process has read it
+	ownTable    uint64 // the hash of the table that it has last written itself
+	omits       bool   // its settings omit a protection
+	joins       bool   // started with --join
 	token       replica.Token
 	damaged     bool // the content of its disk is damaged
 	fileDamage  fileDamage
@@ -108,6 +110,7 @@ func (s *server) options() engine.Options {
 		ScrubPause:      2 * time.Second,
 		Fail:            s.onFatalError,
 		Hooks:           s,
+		Refusal:         s.omission,
 		Replica: replica.Options{
 			ElectionTiming: election.DefaultTiming(),
 			ExpiryGranule:  50,
@@ -122,6 +125,7 @@ func (s *server) options() engine.Options {
 				Table:          s.table,
 				TableHash:      s.tableHash(),
 				TableRewritten: s.w.params.rewritesTables,
+				TableUnedited:  s.ownTable == s.table.hash(),
 				Timing:         zab.DefaultTiming(),
 				FoundAlone:     1000,
 				HistoryBytes:   20_000,
@@ -189,6 +193,9 @@ func (s *server) start() {
 	s.run++
 	if s.rewritten != nil {
 		s.table, s.rewritten = s.rewritten, nil
+	}
+	if s.ownTable != s.table.hash() {
+		s.ownTable = 0
 	}
 	s.reread = nil
 	s.up, s.disk = true, d

@@ -106,10 +106,30 @@ func TestLeaderWithoutClientsCountsAsLeader(t *testing.T) {
 		return err == nil
 	})
 
-	for _, s := range []*processes.Server{leader, others[1]} {
-		restart(s, "")
-		awaitOmission(t, s, "enforce_auth")
+	restart(others[1], "")
+	awaitOmission(t, others[1], "enforce_auth")
+	c.Configure(users + logins)
+	require.Contains(t, closed.Word("ruok"), "enforce_auth")
+	require.Equal(t, "imok", leader.Word("ruok"))
+	text, _ := processes.Run("ls", "--auth=sasl:app:long password", "--server", closed.Client, "--timeout=1h", "/")
+	require.Contains(t, text, "enforce_auth")
+	last := strconv.Itoa(leader.ID)
+	processes.Eventually(t, "status names the last server that serves", func() bool {
+		text, _ := status()
+		return strings.Contains(text, "Only server "+last+" serves clients.")
+	})
+	for _, command := range [][]string{{"status", "--may-stop", last, "--for-good"}, {"node", "remove", last}} {
+		text, err := processes.Run(append(command, "--auth=sasl:app:long password", "--server", leader.Client)...)
+		require.Error(t, err)
+		require.Contains(t, text, "the last server that serves clients")
 	}
+	processes.Eventually(t, "a server may stop to be corrected", func() bool {
+		_, err := status("--may-stop", strconv.Itoa(others[1].ID))
+		return err == nil
+	})
+
+	restart(leader, "")
+	awaitOmission(t, leader, "enforce_auth")
 	text, err := status()
 	require.Error(t, err)
 	require.Contains(t, text, "no server serves clients")
@@ -170,4 +190,22 @@ func TestCallSparesAServerWithZnodes(t *testing.T) {
 	c.two.cluster.Start(c.two.Server)
 	processes.Eventually(t, "the call is refused", func() bool { return strings.Contains(c.one.ReadLog(), "belongs to cluster") })
 	require.Contains(t, run(t, "ls", "--server", c.one.Client, "/"), "new")
+}
+
+func TestStatusNamesAForgottenPassword(t *testing.T) {
+	t.Parallel()
+	c := processes.NewWith(t, 3, "sasl.users.app = 'the old password'\n")
+	forgotten := c.AwaitLeader()
+	status := func() string { return run(t, "status", "--server", forgotten.Client) }
+	require.NotContains(t, status(), "settings_differ")
+	c.Configure("sasl.users.app = 'the new password'\n")
+	for _, s := range c.Followers() {
+		s.Kill()
+		c.Start(s)
+		c.AwaitServing(c.Servers...)
+	}
+	processes.Eventually(t, "status names the key and the server", func() bool {
+		text, err := processes.Run("status", "--server", forgotten.Client)
+		return err == nil && strings.Contains(text, "server "+strconv.Itoa(forgotten.ID)+": it has another value of sasl.users")
+	})
 }

@@ -79,13 +79,15 @@ check_running() {
 # all_serve N... succeeds if these servers serve clients, for which they need a leader.
 all_serve() {
   local missing
-  missing=$(ask not-serving "$@") && [ -z "$missing" ]
+  missing=$(ask not-serving "$@") || exit
+  [ -z "$missing" ]
 }
 
 # all_settled N... also demands that the cluster has finished changing its members.
 all_settled() {
   local missing
-  missing=$(ask not-settled "$@") && [ -z "$missing" ]
+  missing=$(ask not-settled "$@") || exit
+  [ -z "$missing" ]
 }
 
 print_status() {

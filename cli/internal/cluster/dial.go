@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -22,6 +23,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
@@ -234,8 +236,12 @@ func (a *connectAttempts) record(ctx context.Context, s client.StateChange) {
 		return
 	}
 	err := s.Err
-	if errors.Is(err, client.ErrNotServing) && !a.cluster.Patient && (a.cluster.ignoresWords(ctx, s.Server) || a.cluster.lacksTLS(ctx, s.Server)) {
-		err = errOtherPort
+	if errors.Is(err, client.ErrNotServing) && !a.cluster.Patient {
+		if a.cluster.ignoresWords(ctx, s.Server) || a.cluster.lacksTLS(ctx, s.Server) {
+			err = errOtherPort
+		} else {
+			err = cmp.Or(a.cluster.omission(ctx, s.Server), err)
+		}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -278,6 +284,17 @@ func (c *Cluster) lacksTLS(ctx context.Context, server string) bool {
 	return err == nil && self.Clients.TLS
 }
 
+// errOmits means that a server refuses all clients until an operator corrects its settings.
+var errOmits = errors.New("the server serves no clients")
+
+// omission returns errOmits with the server's explanation, or nil if the server reports no omission.
+func (c *Cluster) omission(ctx context.Context, server string) error {
+	if self, err := (remote.Asker{Dial: c.Dialer, Timeout: wordTimeout}).Self(ctx, server); err == nil && self.Omits {
+		return fmt.Errorf("%w: %s", errOmits, wording.PrintableLine(self.Why))
+	}
+	return nil
+}
+
 func (a *connectAttempts) failure(ctx context.Context) *UnreachableError {
 	c := a.cluster
 	a.mu.Lock()
@@ -309,9 +326,10 @@ func (c *Cluster) unreachable(reasons map[string]string, causes map[string]error
 	}
 }
 
-// mayBeStarting reports whether the error of every server is one that a starting server causes.
+// mayBeStarting reports whether the error of every server that could serve clients is one that a starting server causes.
 func (c *Cluster) mayBeStarting(causes map[string]error) bool {
-	return !slices.ContainsFunc(c.Servers, func(server string) bool { return !remote.MayBeStarting(causes[server]) })
+	servers := slices.DeleteFunc(slices.Clone(c.Servers), func(server string) bool { return errors.Is(causes[server], errOmits) })
+	return len(servers) > 0 && !slices.ContainsFunc(servers, func(server string) bool { return !remote.MayBeStarting(causes[server]) })
 }
 
 // isHopeless reports whether no server listens for clients at an address, or TLS with it is impossible.
@@ -320,7 +338,7 @@ func isHopeless(err error) bool {
 	if op, isOp := errors.AsType[*net.OpError](err); errors.As(err, &untrusted) || isOp && op.Op == "remote error" {
 		return true
 	}
-	return errors.Is(err, errOtherPort) || remote.MayBeStarting(err)
+	return errors.Is(err, errOtherPort) || errors.Is(err, errOmits) || remote.MayBeStarting(err)
 }
 
 // Reason returns in a few words why a connection could not be made.
@@ -334,6 +352,9 @@ func (c *Cluster) Reason(ctx context.Context, server string, err error) string {
 	defer cancel()
 	if c.Asker().AcceptsOnlyTLS(ctx, server) || c.lacksTLS(ctx, server) {
 		return "the port accepts only TLS; add --ca and --cert, or set $ZABKEEPER_CA and $ZABKEEPER_CERT"
+	}
+	if errors.Is(err, client.ErrNotServing) {
+		err = cmp.Or(c.omission(ctx, server), err)
 	}
 	return Reason(err)
 }

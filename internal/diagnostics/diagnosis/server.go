@@ -43,8 +43,6 @@ type Self struct {
 	Files Files `json:"files,omitempty"`
 	// HidesAddresses is set if ZooKeeper's clients see no addresses in /zookeeper/config.
 	HidesAddresses bool `json:"hides_addresses,omitempty"`
-	// Omits is set if the server plays its role in the cluster, but serves no clients, because its settings omit a protection.
-	Omits bool `json:"omits_protection,omitempty"`
 	// Reload is nil if the server does not report it.
 	Reload *Reload `json:"reload,omitempty"`
 	// Unreached says, for each server to which this one has lately failed to connect, at which port and in which step.

@@ -33,17 +33,31 @@ const (
 // File lists the due protections of a data directory, one in each line. It does not exist if none is due.
 const File = "enforced"
 
-// descriptions has the name of each protection, which is also its line in File, and its settings.
+// descriptions has the name of each protection, which is also its line in File, and its setting in each Source.
 var descriptions = []struct {
-	protection     Set
-	name           string
-	key, off       string
-	zooKey, zooOff string
+	protection Set
+	name       string
+	settings   map[Source]setting
 }{
-	{Logins, "required logins", "enforce_auth", "enforce_auth = []",
-		"sessionRequireClientSASLAuth or enforce.auth.enabled", "enforce.auth.enabled=false"},
-	{Rules, "access rules", "access_file", `access_file = ""`, "accessFile", "accessFile="},
+	{Logins, "required logins", map[Source]setting{
+		TOML:           {"enforce_auth", "'enforce_auth = []'"},
+		ZooCfg:         {"sessionRequireClientSASLAuth or enforce.auth.enabled", "'enforce.auth.enabled=false'"},
+		OfficialImage:  {"sessionRequireClientSASLAuth or enforce.auth.enabled in ZOO_CFG_EXTRA", "'enforce.auth.enabled=false' in ZOO_CFG_EXTRA"},
+		BitnamiImage:   {"ZOO_ENABLE_AUTH=yes", "the variable 'ZOO_CFG_enforce_auth_enabled=false'"},
+		ConfluentImage: {"ZOOKEEPER_ENFORCE_AUTH_ENABLED=true", "the variable 'ZOOKEEPER_ENFORCE_AUTH_ENABLED=false'"},
+	}},
+	// An empty variable counts as absent, so two images need a Java option to turn the rules off.
+	{Rules, "access rules", map[Source]setting{
+		TOML:           {"access_file", `'access_file = ""'`},
+		ZooCfg:         {"accessFile", "'accessFile='"},
+		OfficialImage:  {"accessFile in ZOO_CFG_EXTRA", "'accessFile=' in ZOO_CFG_EXTRA"},
+		BitnamiImage:   {"ZOO_CFG_accessFile", "'-Dzookeeper.accessFile=' in JVMFLAGS"},
+		ConfluentImage: {"ZOOKEEPER_ACCESS_FILE", "'-Dzookeeper.accessFile=' in KAFKA_OPTS"},
+	}},
 }
+
+// setting says what to set for a protection, and what to write to turn it off.
+type setting struct{ on, off string }
 
 // Stored returns the protections that are due in a data directory. If the file is damaged, all of them are.
 func Stored(dir string) (Set, error) {
@@ -88,27 +102,26 @@ const (
 	TOML Source = iota
 	ZooCfg
 	NoFile
+	OfficialImage // the variables of a container
+	BitnamiImage
+	ConfluentImage
 )
 
 // Explain says which protections the settings omit, and what to write. It returns "" for the empty set.
 func (s Source) Explain(omitted Set) string {
+	where := ""
+	if s == NoFile {
+		s, where = TOML, " in a file that --config names"
+	}
 	var names, keys, lines []string
 	for _, d := range descriptions {
 		if omitted&d.protection == 0 {
 			continue
 		}
-		key, off := d.key, d.off
-		if s == ZooCfg {
-			key, off = d.zooKey, d.zooOff
-		}
-		names, keys, lines = append(names, d.name), append(keys, key), append(lines, "'"+off+"'")
+		names, keys, lines = append(names, d.name), append(keys, d.settings[s].on), append(lines, d.settings[s].off)
 	}
 	if names == nil {
 		return ""
-	}
-	where := ""
-	if s == NoFile {
-		where = " in a file that --config names"
 	}
 	return fmt.Sprintf("the settings omit the %s that have protected this data; set %s%s, and restart the server; "+
 		"to turn them off on purpose, write %s",

@@ -1,12 +1,14 @@
 package launcher
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"github.com/zabkeeper/zabkeeper/config"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/settings/serverzero"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -31,13 +33,24 @@ func (s *subject) down(ctx context.Context) (numbers []string, err error) {
 
 func (s *subject) notServing(ctx context.Context) ([]string, error) {
 	servers, err := s.surveyChosen(ctx)
-	return s.chosenWithout(func(number uint32) bool { return serves(servers, number) }), err
+	return s.chosenWithout(func(number uint32) bool { return serves(servers, number) }), cmp.Or(err, s.checkOmissions(servers))
 }
 
 func (s *subject) notSettled(ctx context.Context) ([]string, error) {
 	servers, err := s.survey(ctx, s.direct(ctx, s.table.Rows))
 	followsTable := diagnosis.Leader(servers) != nil && !slices.ContainsFunc(servers, awaitsMembers)
-	return s.chosenWithout(func(number uint32) bool { return followsTable && serves(servers, number) }), err
+	return s.chosenWithout(func(number uint32) bool { return followsTable && serves(servers, number) }), cmp.Or(err, s.checkOmissions(servers))
+}
+
+// checkOmissions returns an error if waiting for a chosen server is in vain, because its settings omit a protection.
+func (s *subject) checkOmissions(servers []diagnosis.Server) error {
+	for _, row := range s.chosen {
+		if i := slices.IndexFunc(servers, func(server diagnosis.Server) bool { return server.ID == row.ID && server.Omits() }); i >= 0 {
+			return fmt.Errorf("server %d serves no clients: %s; run kill.sh, and pass the settings with ZABKEEPER_FLAGS='--config FILE'",
+				row.ConfiguredID(), wording.PrintableLine(servers[i].Self.Why))
+		}
+	}
+	return nil
 }
 
 func (s *subject) removed(ctx context.Context) ([]string, error) {

@@ -84,7 +84,7 @@ func (p *process) checkFilesAllowRestart() error {
 	if err != nil {
 		return err
 	}
-	if err := next.checkRequiredProtections(p.guard.Due(), nextPolicy.Rules); err != nil {
+	if err := next.checkRequiredProtections(p.guard.Due(), nextPolicy.Rules); err != nil && !p.hasOmission() {
 		return err
 	}
 	if mistakes, _ := checkLogFiles(next.Config); len(mistakes) > 0 {

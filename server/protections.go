@@ -61,6 +61,10 @@ func (p *process) newProtectionGuard(log zerolog.Logger) *protection.Guard {
 	})
 }
 
+// hasOmission reports whether the server already serves no clients because of its settings. Those are then no reason against a
+// restart, which is the only way to correct a container's variables.
+func (p *process) hasOmission() bool { return p.guard.Refusal() != "" }
+
 // checkRequiredProtections returns an error if a server with these settings would serve no clients, because they omit one of the due
 // protections.
 func (p *Plan) checkRequiredProtections(due protection.Set, rules *access.Rules) error {

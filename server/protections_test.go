@@ -87,6 +87,7 @@ func TestCheckAndReloadNameTheOmission(t *testing.T) {
 	writeSettings(t, dir, users+"access_file = 'access.toml'", "['/a']")
 	require.Contains(t, r.reload().Reason, "write 'enforce_auth = []'")
 	require.True(t, r.unappliedState().Mistake, "so that no tool restarts it")
+	require.ErrorContains(t, r.plan.checkFilesAllowRestart(), "enforce_auth")
 	require.Eventually(t, n.ServesReadWrite, time.Minute, time.Millisecond, "it still requires logins")
 	require.NoError(t, n.Close())
 
@@ -98,6 +99,9 @@ func TestCheckAndReloadNameTheOmission(t *testing.T) {
 
 	n, r = openGuarded(t, f)
 	require.False(t, n.ServesReadWrite())
+	require.NotEmpty(t, r.reload().Reason)
+	require.False(t, r.unappliedState().Mistake, "it may stop to be corrected")
+	require.NoError(t, r.plan.checkFilesAllowRestart())
 	writeSettings(t, dir, users+"enforce_auth = ['sasl']\naccess_file = ''", "['/a']")
 	r.reload()
 	require.Contains(t, r.plan.guard.Refusal(), "omit the required logins that", "only a restart can require them")

@@ -203,7 +203,7 @@ func (r *reloader) applyProtections(next *Plan, nextPolicy *policy.Policy, resul
 	r.plan.guard.Reload()
 	if err := next.checkRequiredProtections(r.plan.guard.Due(), nextPolicy.Rules); err != nil {
 		r.log.Error().Msg(err.Error())
-		left.Mistake = true
+		left.Mistake = left.Mistake || !r.plan.hasOmission()
 		failReload(result, err.Error())
 	}
 }

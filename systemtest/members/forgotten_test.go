@@ -80,7 +80,7 @@ func TestForgottenSettingOpensNothing(t *testing.T) {
 // Otherwise a script that waits for its turn could never restart that leader with the right settings.
 func TestLeaderWithoutClientsCountsAsLeader(t *testing.T) {
 	t.Parallel()
-	const users, logins = "sasl.users.app = 'long password'\n", "enforce_auth = ['sasl']"
+	const users, logins = "four_letter_words = ['*']\nsasl.users.app = 'long password'\n", "enforce_auth = ['sasl']"
 	c := processes.NewWith(t, 3, users+logins)
 	leader, others := c.AwaitLeader(), c.Followers()
 	restart := func(s *processes.Server, settings string) {
@@ -108,7 +108,6 @@ func TestLeaderWithoutClientsCountsAsLeader(t *testing.T) {
 
 	restart(others[1], "")
 	awaitOmission(t, others[1], "enforce_auth")
-	c.Configure(users + logins)
 	require.Contains(t, closed.Word("ruok"), "enforce_auth")
 	require.Equal(t, "imok", leader.Word("ruok"))
 	text, _ := processes.Run("ls", "--auth=sasl:app:long password", "--server", closed.Client, "--timeout=1h", "/")

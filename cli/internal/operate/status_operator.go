@@ -51,6 +51,10 @@ func (s *statusSource) askAsOperator(ctx context.Context, servers []diagnosis.Se
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	// A server that hangs must not use up the time, because the others' answers would be lost too.
-	request := top.Request{Op: op, Quiet: true, TimeoutMs: min(timeout/2, top.DefaultTimeout).Milliseconds()}
+	patience := min(timeout/2, top.DefaultTimeout)
+	if op == top.OpSettings { // every status asks this, and Top sends it twice
+		patience /= 3
+	}
+	request := top.Request{Op: op, Quiet: true, TimeoutMs: patience.Milliseconds()}
 	return s.cluster.At(named).Top(ctx, request)
 }

@@ -41,7 +41,8 @@ Run it again to renew all certificates in the directory. The authority stays, an
 certificate keeps its names and gets new ones from the node table and --host. Running
 servers and clients use the new files for new connections, after about a second.
 
-If --client names a new client, it makes only the missing certificates, and renews none.
+If --client names a new client, the sound certificates stay. It renews those that
+--if-needed would, and those that expire within 30 days and a quarter of --days.
 
 With --if-needed, it makes only the certificates that are missing, lack a name, or
 expire within 30 days (or a quarter of their lifetime, if that is less). Standard output
@@ -65,6 +66,7 @@ servers, because its holder can create certificates.`,
 			if r.days < 1 {
 				return errors.New("--days: at least 1")
 			}
+			r.Validity = time.Duration(r.days) * day
 			if err := r.readServers(); err != nil {
 				return err
 			}
@@ -132,7 +134,7 @@ func (r *certRequest) run(env *cluster.Environment) error {
 		_, _ = fmt.Fprintf(env.Stderr, "creating a new certificate authority (CA) in %s; give each server ca.pem and its own "+
 			"certificate, because servers refuse certificates of another CA, and keep ca-key.pem away from them\n", r.Dir)
 	}
-	if err := certificates.Make(r.Dir, r.validity(), plan.Requests()); err != nil {
+	if err := certificates.Make(r.Dir, r.Validity, plan.Requests()); err != nil {
 		return console.Failed(fmt.Errorf("certificates: %w", err))
 	}
 	if err := r.print(env.Stdout, r.result(plan)); err != nil {
@@ -160,5 +162,3 @@ func (r *certRequest) readServers() error {
 	}
 	return nil
 }
-
-func (r *certRequest) validity() time.Duration { return time.Duration(r.days) * day }

@@ -81,17 +81,18 @@ func warnOfSkipped(stderr io.Writer, plan certificates.Plan) {
 // explain tells people what was made and why. Released Ansible collections parse the sentences that
 // begin with "made" and "valid until", so their words must stay.
 func (r *certRequest) explain(stderr io.Writer, plan certificates.Plan) {
-	end := time.Now().Add(r.validity()).Format(time.DateOnly)
-	switch {
-	case r.IfNeeded && len(plan.Needs) > 0:
+	end := time.Now().Add(r.Validity).Format(time.DateOnly)
+	if r.IfNeeded || plan.OnlyAdds {
 		for _, need := range plan.Needs {
 			_, _ = fmt.Fprintf(stderr, "made %s, because %s\n", need.File, need.Why)
 		}
-	case len(plan.Unmet) > 0:
+	}
+	switch {
+	case r.IfNeeded && len(plan.Needs) > 0, len(plan.Unmet) > 0:
 	case r.IfNeeded:
 		_, _ = fmt.Fprintf(stderr, "all certificates in %s are up to date\n", r.Dir)
 	case plan.OnlyAdds:
-		_, _ = fmt.Fprintf(stderr, "valid until %s; the other certificates were not renewed; to renew all, leave out --client\n", end)
+		_, _ = fmt.Fprintf(stderr, "valid until %s; the other certificates need no renewal yet; to renew all, leave out --client\n", end)
 	default:
 		_, _ = fmt.Fprintf(stderr, "valid until %s; run this command again to renew them\n", end)
 	}

@@ -31,8 +31,9 @@ const (
 )
 
 // needsAmong returns the requests whose certificates in dir are missing, lack a name or are due for renewal. It returns an
-// error if Make would replace an authority, or would overwrite a file that Make has not written.
-func needsAmong(dir string, requests []Request) (needs []Need, err error) {
+// error if Make would replace an authority, or would overwrite a file that Make has not written. A certificate is also due
+// if one with the given lifetime would be due at the same distance from its end.
+func needsAmong(dir string, requests []Request, lifetime time.Duration) (needs []Need, err error) {
 	authority, _, err := readAuthority(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = checkUnused(dir)
@@ -41,7 +42,7 @@ func needsAmong(dir string, requests []Request) (needs []Need, err error) {
 		return nil, err
 	}
 	for _, r := range requests {
-		reason, why, err := whyNeeded(filepath.Join(dir, r.File), r.Hosts, authority)
+		reason, why, err := whyNeeded(filepath.Join(dir, r.File), r.Hosts, authority, lifetime)
 		if err != nil {
 			return nil, err
 		}
@@ -69,7 +70,7 @@ func checkUnused(dir string) error {
 
 // whyNeeded returns why the certificate in a file must be issued, or "" if the file can stay. authority is nil only if
 // the directory has no certificates.
-func whyNeeded(file string, hosts []string, authority *x509.Certificate) (reason Reason, why string, err error) {
+func whyNeeded(file string, hosts []string, authority *x509.Certificate, lifetime time.Duration) (reason Reason, why string, err error) {
 	const advice = "if nothing uses the file, move it aside to get a new one"
 	s, err := readStore(file, "")
 	if errors.Is(err, fs.ErrNotExist) {
@@ -89,7 +90,7 @@ func whyNeeded(file string, hosts []string, authority *x509.Certificate) (reason
 	if lacking := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(hosts))), isNamed); len(lacking) > 0 {
 		return LacksName, "it was not valid for " + strings.Join(lacking, ", "), nil
 	}
-	if isDue(c) {
+	if isDue(c) || isDue(&x509.Certificate{NotBefore: c.NotAfter.Add(-lifetime), NotAfter: c.NotAfter}) {
 		return Expiring, "it was only valid until " + c.NotAfter.Format(time.DateOnly), nil
 	}
 	return "", "", nil

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Order says which certificates a directory should have, besides renewals of those that it has.
@@ -24,6 +25,8 @@ type Order struct {
 
 	NamesFrom string // a directory of another authority, whose certificates Dir gets too; may be empty
 	IfNeeded  bool   // keep the certificates that have their names, and are not due
+
+	Validity time.Duration // of the new certificates
 }
 
 // Server is a server that gets a certificate.
@@ -36,7 +39,7 @@ type Server struct {
 type Plan struct {
 	NewAuthority bool
 	Needs        []Need
-	OnlyAdds     bool // the order names a new client, so the existing certificates stay
+	OnlyAdds     bool // the order names a new client, so the sound certificates stay
 
 	// These are the paths of the files that have no private key, in Dir and in NamesFrom. They are skipped.
 	Keyless, EarlierKeyless []string
@@ -106,14 +109,13 @@ func (o Order) Plan() (p Plan, err error) {
 	}
 	requests = slices.DeleteFunc(requests, func(r Request) bool { return slices.Contains(keyless, r.File) })
 
-	if o.IfNeeded {
-		p.Needs, err = needsAmong(o.Dir, requests)
+	switch {
+	case o.IfNeeded:
+		p.Needs, err = needsAmong(o.Dir, requests, 0)
 		return p, err
-	}
-	if p.OnlyAdds {
-		if requests, err = o.onlyMissing(requests); err != nil {
-			return p, err
-		}
+	case p.OnlyAdds: // the line may be meant as a renewal, if a client's file has only left the directory
+		p.Needs, err = needsAmong(o.Dir, requests, o.Validity)
+		return p, err
 	}
 	for _, r := range requests {
 		p.Needs = append(p.Needs, Need{Request: r, Reason: Requested})
@@ -130,21 +132,6 @@ func (o Order) addsClient() bool {
 func (o Order) has(file string) bool {
 	_, err := os.Stat(filepath.Join(o.Dir, file))
 	return !errors.Is(err, fs.ErrNotExist)
-}
-
-// onlyMissing leaves out the requests that would replace a key. It refuses an order that also gives a server a new name,
-// because that takes a new key.
-func (o Order) onlyMissing(requests []Request) ([]Request, error) {
-	servers := slices.DeleteFunc(slices.Clone(requests), func(r Request) bool { return !isForServer(r.File) })
-	needs, err := needsAmong(o.Dir, servers)
-	if err != nil {
-		return nil, err
-	}
-	if i := slices.IndexFunc(needs, func(n Need) bool { return n.Reason == LacksName }); i >= 0 {
-		return nil, fmt.Errorf("a new client replaces no key, but %s needs a new one, because %s; nothing was made; "+
-			"to make both, add --if-needed; for the client alone, leave out --nodes and --host", needs[i].File, needs[i].Why)
-	}
-	return slices.DeleteFunc(requests, func(r Request) bool { return o.has(r.File) }), nil
 }
 
 // requests returns one request for each server, one for each client, and a renewal of each issued certificate.

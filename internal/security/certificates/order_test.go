@@ -61,7 +61,7 @@ func TestAnOrderSkipsFilesWithoutAKey(t *testing.T) {
 	assert.Empty(t, p.Unmet, "the order is only for a client")
 }
 
-func TestANewClientReplacesNoKey(t *testing.T) {
+func TestANewClientReplacesNoSoundKey(t *testing.T) {
 	dir, servers := t.TempDir(), []Server{{1, "a"}, {2, "b"}}
 	withClients := func(o Order, names ...string) Order {
 		o.Dir, o.Clients, o.ClientsNamed = dir, names, true
@@ -73,16 +73,27 @@ func TestANewClientReplacesNoKey(t *testing.T) {
 	assert.Equal(t, []string{"billing.pem"}, files)
 	_, files = carryOut(t, withClients(Order{Servers: append(servers, Server{3, "c"})}, "admin", "shop"))
 	assert.Equal(t, []string{"server-3.pem", "shop.pem"}, files, "the first line, with more in it")
-	_, err := withClients(Order{Hosts: []string{"balancer"}}, "search").Plan()
-	require.ErrorContains(t, err, "server-1.pem needs a new one, because it was not valid for balancer")
+	_, files = carryOut(t, withClients(Order{Hosts: []string{"balancer"}}, "search"))
+	assert.ElementsMatch(t, []string{"server-1.pem", "server-2.pem", "server-3.pem", "search.pem"}, files, "the servers lack a name")
 
-	all := []string{"server-1.pem", "server-2.pem", "server-3.pem", "admin.pem", "billing.pem", "shop.pem"}
+	all := []string{"server-1.pem", "server-2.pem", "server-3.pem", "admin.pem", "billing.pem", "shop.pem", "search.pem"}
 	_, files = carryOut(t, withClients(Order{Servers: servers}, "admin"))
 	assert.ElementsMatch(t, all, files, "the first line renews")
 	for _, renewal := range []Order{{Dir: dir}, {Dir: t.TempDir(), NamesFrom: dir}} {
 		renewal.Clients = []string{"client"} // the default of --client
 		_, files = carryOut(t, renewal)
 		assert.ElementsMatch(t, all, files, "a renewal adds no client")
+	}
+}
+
+func TestANewClientDoesNotStopARenewal(t *testing.T) {
+	const day = 24 * time.Hour
+	dir := t.TempDir()
+	require.NoError(t, Make(dir, 20*day, []Request{{File: "server-1.pem", Name: "server 1"}}))
+	for validity, want := range map[time.Duration]int{20 * day: 1, 365 * day: 2} {
+		plan, err := Order{Dir: dir, Clients: []string{"admin"}, ClientsNamed: true, Validity: validity}.Plan()
+		require.NoError(t, err)
+		assert.Len(t, plan.Needs, want, validity)
 	}
 }
 

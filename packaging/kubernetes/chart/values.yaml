@@ -21,7 +21,7 @@ settings: ""
 settingsSecret: ""
 
 # The text of a file of access rules, which say who may use which subtree; see docs/operate/sharing.md. When it changes,
-# Kubernetes restarts the servers one after the other.
+# Kubernetes restarts the servers one after the other. The settings must then have no access_file.
 accessRules: ""
 
 # Kubernetes refuses to change these for a StatefulSet that exists. To grow the volumes, edit their PersistentVolumeClaims.
@@ -45,7 +45,8 @@ tls:
 
 # Lets only servers and backups reach the ports between the servers.
 networkPolicy:
-  enabled: false
+  # Without TLS, any pod could otherwise pose as a server. So with required logins or access rules, you must choose true or false.
+  enabled: null
   # Who may reach the port for clients, and the one for metrics, such as [{podSelector: {matchLabels: {app: kafka}}}].
   # An empty list allows everyone.
   clients: []

@@ -28,6 +28,7 @@ import (
 )
 
 func main() {
+	process.HidePassword()
 	process.CanReexec = true
 	args := os.Args[1:]
 	if name := filepath.Base(os.Args[0]); strings.HasSuffix(name, ".sh") { // a link for one of ZooKeeper's scripts

@@ -49,10 +49,8 @@ await_state() {
 logs_in() {
   process=/proc/$(show MainPID)
   [ -d "$process" ] || return 0
-  ZABKEEPER_AUTH=$({
-    sed -z -n 's/^ZABKEEPER_AUTH=//p' "$process/environ"
-    sed -z -n 's/^--auth=//p; /^--auth$/{n;p}' "$process/cmdline"
-  } | tr '\0' '\n' | tail -n 1)
+  ! grep -zqE '^--auth(=|$)' "$process/cmdline" || return 0 # the service has erased that password
+  ZABKEEPER_AUTH=$(sed -z -n 's/^ZABKEEPER_AUTH=//p' "$process/environ" | tr '\0' '\n' | tail -n 1)
   [ -n "$ZABKEEPER_AUTH" ] || return 0 # root's backup needs none
   export ZABKEEPER_AUTH
   said=$(zabkeeper cli sync / 2>&1) && return

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package process
+
+// HidePassword does nothing on this system.
+func HidePassword() {}

@@ -154,13 +154,31 @@ func TestExportNamesWhatItDoesNotKeep(t *testing.T) {
 	_, err := s.zk.Create(t.Context(), "/app/team/flag", nil, client.CreateOptions{Mode: client.ModeTTL, TTL: time.Hour})
 	require.NoError(t, err)
 	_, stderr := s.want(0, "", "export", "/app")
-	require.Regexp(t, `containers.*1 node \(/locks\)\n.*TTLs.*1 node \(/team/flag\)\n.*quota of 1 node \(/app/team\)`, stderr)
-	_, stderr = s.want(0, "", "export", "/app/team/flag")
-	require.Regexp(t, `TTLs.*1 node \(/\)`, stderr)
+	require.Regexp(t, `containers.*1 node \(/locks\)\n.*quota of 1 node \(/app/team\)`, stderr)
 	_, stderr = s.want(0, "", "export", "/")
 	require.Contains(t, stderr, "quota of 1 node (/app/team)")
 	_, stderr = s.want(0, "", "export", "/plain")
 	require.NotContains(t, stderr, "warning")
+}
+
+func TestAnImportKeepsTTLs(t *testing.T) {
+	s := newSite(t, embedded.Start(t))
+	s.want(0, "create /app\ncreate --ttl 1h /app/flag\ncreate --ttl 2h /app/flag/inner\ncreate /app/plain\n", "cli")
+	for from, want := range map[string]map[string]time.Duration{
+		"/app":      {"": 0, "/flag": time.Hour, "/flag/inner": 2 * time.Hour, "/plain": 0},
+		"/app/flag": {"": time.Hour, "/inner": 2 * time.Hour},
+	} {
+		export, stderr := s.want(0, "", "export", from)
+		require.NotContains(t, stderr, "warning")
+		s.want(0, export, "import", "/copy")
+		for path, wantTTL := range want {
+			_, ttl, err := s.zk.Kind(t.Context(), "/copy"+path)
+			require.NoError(t, err)
+			require.Equal(t, wantTTL, ttl, path)
+		}
+		s.want(0, "", "deleteall", "/copy")
+	}
+	s.refuses(`"ttl_ms" must be between`, `{"path":"/","ttl_ms":-1}`, "/copy")
 }
 
 func TestAPlanShowsTheStepsOfCounters(t *testing.T) {

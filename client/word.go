@@ -37,6 +37,11 @@ func Ask(ctx context.Context, dial Dialer, addr, word string) (string, error) {
 	return ask(ctx, dial, addr, strings.TrimSpace(word), word)
 }
 
+// Ask sends a four-letter word to the client's current server, over another connection with the same encryption.
+func (c *Client) Ask(ctx context.Context, word string) (string, error) {
+	return Ask(ctx, c.opt.Dialer, c.Server(), word)
+}
+
 // ErrNotZabkeeper is returned by Status if another program answers.
 var ErrNotZabkeeper = errors.New("does not answer like a zabkeeper server")
 

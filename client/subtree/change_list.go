@@ -71,6 +71,7 @@ func (l *changeList) add(c *Change) error {
 	b = wire.AppendBool(b, c.node.announced)
 	b = wire.AppendInt(b, int32(l.number(c.node.acl)))
 	b = wire.AppendBuffer(b, c.After)
+	b = wire.AppendLong(b, c.node.TTLMs)
 	b = wire.AppendBool(b, c.Create)
 	b = wire.AppendBuffer(b, c.Before)
 	b = wire.AppendInt(b, c.Version)
@@ -110,6 +111,7 @@ func (l *changeList) decode(record []byte) *Change {
 	n.announced = r.Bool()
 	n.acl = l.acls[r.Int()]
 	n.Bytes = r.Buffer()
+	n.TTLMs = r.Long()
 	if creates := r.Bool(); creates {
 		return newCreate(l.root, n)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 )
@@ -19,6 +20,7 @@ type Change struct {
 	After   []byte   `json:"after"`
 	Version int32    `json:"version"`          // the node's version before the change
 	Access  []string `json:"access,omitempty"` // the ACL of a node to create; empty means the open ACL
+	TTLMs   int64    `json:"ttl_ms,omitempty"` // of a node to create
 
 	acl         []client.ACL
 	czxid       int64          // of a node to delete; 0 if the servers cannot check it
@@ -43,7 +45,7 @@ func (c *Change) wrapError(err error) error {
 
 // newCreate returns the change for a missing node.
 func newCreate(root string, n *input) *Change {
-	c := &Change{Path: join(root, n.Path), Create: true, After: n.data(), acl: n.acl, node: n}
+	c := &Change{Path: join(root, n.Path), Create: true, After: n.data(), TTLMs: n.TTLMs, acl: n.acl, node: n}
 	switch {
 	case n.acl == nil: // the client's default ACL must not apply, because the original was open
 		c.acl = client.OpenACL()
@@ -80,6 +82,8 @@ func (c *Change) AddTo(o *client.Ops) {
 		o.SendWith(c.session)
 	}
 	switch {
+	case c.Create && c.TTLMs != 0:
+		o.Create(c.Path, c.After, client.CreateOptions{ACL: c.acl, Mode: client.ModeTTL, TTL: time.Duration(c.TTLMs) * time.Millisecond})
 	case c.Create:
 		o.Create(c.Path, c.After, client.CreateOptions{ACL: c.acl})
 	case c.Delete:

@@ -210,5 +210,5 @@ func (p *copyPlan) expiryWarnings() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("%s can disappear, because the servers also delete the copies of containers "+
-		"and of nodes with a TTL; for a copy that lasts, use 'zabkeeper export'", &expiring)}
+		"and of nodes with a TTL", &expiring)}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -18,7 +19,6 @@ type Gaps struct {
 	Digests    string // the servers have hidden password hashes, so an import locks their users out
 	Ephemerals string // ephemeral nodes are left out on purpose
 	Containers string // they become ordinary nodes; ZooKeeper does not tell which nodes are containers, or have a TTL
-	TTLs       string // the same
 	Quotas     string // they are stored in /zookeeper
 }
 
@@ -27,7 +27,7 @@ type Gaps struct {
 func ExportWithGaps(ctx context.Context, zk *client.Client, root string, fn func(*Node) error, denied func(path string)) (Gaps, error) {
 	var hidden hiddenDigests
 	var ephemerals wording.Paths
-	var kinds lostKinds
+	var kinds lostContainers
 	err := export(ctx, zk, root, true, denied, func(n *exported) error {
 		if n.ephemeral {
 			ephemerals.Add(join(root, n.Path))
@@ -41,7 +41,7 @@ func ExportWithGaps(ctx context.Context, zk *client.Client, root string, fn func
 		return Gaps{}, err
 	}
 	gaps := Gaps{Ephemerals: describeEphemerals(&ephemerals), Quotas: describeQuotas(ctx, zk, root)}
-	gaps.Containers, gaps.TTLs = kinds.describe()
+	gaps.Containers = kinds.describe()
 	if hidden.paths.Len() > 0 {
 		gaps.Digests = fmt.Sprintf("%s, so an import of this export locks their users out; %s", hidden.problem(), hidden.advice())
 	}
@@ -64,14 +64,22 @@ type exported struct {
 // which nodes are containers or have a TTL.
 func export(ctx context.Context, zk *client.Client, root string, withKinds bool, denied func(path string), fn func(*exported) error) error {
 	protectedParents := map[string]bool{}
+	var withTTL sync.Map // the paths that their parents' lists show with a TTL, which takes another request to read
 	read := func(path string, budget *parallel.Budget) (*exported, []string, error) {
-		n, err := readExported(ctx, zk, root, path, withKinds, budget)
+		_, hasTTL := withTTL.Load(path)
+		n, err := readExported(ctx, Reader{Client: zk, Kinds: hasTTL || withKinds && path == "/"}, root, path, withKinds, budget)
 		if err != nil {
 			return nil, nil, err
+		}
+		for name, mode := range n.childModes {
+			if mode == client.ModeTTL {
+				withTTL.Store(zpath.Child(path, name), nil)
+			}
 		}
 		return n, n.children, nil
 	}
 	visit := func(path string, n *exported, err error) error {
+		withTTL.Delete(path)
 		switch {
 		case errors.Is(err, client.ErrNoAuth) && path != "/":
 			denied(path)
@@ -92,13 +100,13 @@ func export(ctx context.Context, zk *client.Client, root string, withKinds bool,
 	return parallel.Walk[string, *exported]{Read: read, Visit: visit}.Run("/")
 }
 
-func readExported(ctx context.Context, zk *client.Client, root, path string, withKinds bool, budget *parallel.Budget) (*exported, error) {
-	full := join(root, path)
-	z, err := Reader{Client: zk, Kinds: withKinds && path == "/"}.ReadWithin(ctx, full, budget.Reserve)
+func readExported(ctx context.Context, r Reader, root, path string, withKinds bool, budget *parallel.Budget) (*exported, error) {
+	zk, full := r.Client, join(root, path)
+	z, err := r.ReadWithin(ctx, full, budget.Reserve)
 	if err != nil {
 		return nil, err
 	}
-	n := &exported{Path: path, ephemeral: z.Mode == client.ModeEphemeral, acl: z.ACL, stat: z.Stat, mode: z.Mode}
+	n := &exported{Path: path, TTLMs: z.TTL.Milliseconds(), ephemeral: z.Mode == client.ModeEphemeral, acl: z.ACL, stat: z.Stat, mode: z.Mode}
 	switch {
 	case z.Data == nil:
 	case utf8.Valid(z.Data):

@@ -42,41 +42,32 @@ func describeEphemerals(paths *wording.Paths) string {
 	return fmt.Sprintf("left out %s, because ephemeral nodes belong to their sessions", paths)
 }
 
-// lostKinds collects the exported znodes that an import creates as ordinary ones.
-type lostKinds struct {
-	containers, ttls wording.Paths
-	listed           map[string]client.CreateMode // the kinds of the znodes that are still to come, from their parents' lists
+// lostContainers collects the exported containers, which an import creates as ordinary znodes.
+type lostContainers struct {
+	paths  wording.Paths
+	listed map[string]bool // the containers that are still to come, from their parents' lists
 }
 
-func (k *lostKinds) record(root string, n *exported) {
+func (k *lostContainers) record(root string, n *exported) {
 	if k.listed == nil {
-		k.listed = map[string]client.CreateMode{}
+		k.listed = map[string]bool{}
 	}
 	for name, mode := range n.childModes {
-		k.listed[zpath.Child(n.Path, name)] = mode
+		if mode == client.ModeContainer {
+			k.listed[zpath.Child(n.Path, name)] = true
+		}
 	}
-	mode, isListed := k.listed[n.Path]
-	if !isListed {
-		mode = n.mode
+	if k.listed[n.Path] || n.mode == client.ModeContainer {
+		k.paths.Add(join(root, n.Path))
 	}
 	delete(k.listed, n.Path)
-	switch mode {
-	case client.ModeContainer:
-		k.containers.Add(join(root, n.Path))
-	case client.ModeTTL:
-		k.ttls.Add(join(root, n.Path))
-	default:
-	}
 }
 
-func (k *lostKinds) describe() (containers, ttls string) {
-	if k.containers.Len() > 0 {
-		containers = fmt.Sprintf("an export does not keep containers, so after an import, the servers never delete %s", &k.containers)
+func (k *lostContainers) describe() string {
+	if k.paths.Len() == 0 {
+		return ""
 	}
-	if k.ttls.Len() > 0 {
-		ttls = fmt.Sprintf("an export does not keep TTLs, so after an import, the servers never delete %s", &k.ttls)
-	}
-	return containers, ttls
+	return fmt.Sprintf("an export does not keep containers, so after an import, the servers never delete %s", &k.paths)
 }
 
 // describeQuotas returns a message about the quotas in a subtree, or "" for none.

@@ -92,6 +92,8 @@ func (n *input) check() error {
 		return errors.New(`it has both "text" and "bytes"; remove one`)
 	case n.Counter != nil && (*n.Counter < 0 || *n.Counter > math.MaxInt32):
 		return fmt.Errorf(`"counter" must be between 0 and %d`, math.MaxInt32)
+	case n.TTLMs < 0 || n.TTLMs > wire.TTLMsMax:
+		return fmt.Errorf(`"ttl_ms" must be between 1 and %d, or 0 for none`, int64(wire.TTLMsMax))
 	}
 	for _, text := range n.ACL {
 		entry, err := wire.ParseACL(text)

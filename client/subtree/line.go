@@ -13,13 +13,14 @@ type line struct {
 	Bytes   field[[]byte]   `json:"bytes"`
 	ACL     field[[]string] `json:"acl"`
 	Counter field[*int64]   `json:"counter"`
+	TTLMs   field[int64]    `json:"ttl_ms"`
 
 	Export field[*string] `json:"export"`
 	Origin field[*string] `json:"origin"`
 }
 
 func (l *line) node() Node {
-	return Node{Path: l.Path.value, Text: l.Text.value, Bytes: l.Bytes.value, ACL: l.ACL.value, Counter: l.Counter.value}
+	return Node{Path: l.Path.value, Text: l.Text.value, Bytes: l.Bytes.value, ACL: l.ACL.value, Counter: l.Counter.value, TTLMs: l.TTLMs.value}
 }
 
 // check returns the mistake of the first field that has one.
@@ -31,6 +32,7 @@ func (l *line) check() error {
 		l.Bytes.check("bytes", `base64 in quotation marks, as in "bytes":"/w=="`),
 		l.ACL.check("acl", `a list of entries, as in "acl":["world:anyone:r"]`),
 		l.Counter.check("counter", `a whole number, as in "counter":42`),
+		l.TTLMs.check("ttl_ms", `a whole number of milliseconds, as in "ttl_ms":60000`),
 		l.Export.check("export", text),
 		l.Origin.check("origin", text),
 	)

@@ -51,6 +51,7 @@ type planner struct {
 	exposed    wording.Paths
 	hiddenIn   *input               // the first line with hidden digests
 	forCreator *input               // the first new node whose ACL has the scheme auth
+	withTTL    *input               // the first new node that has a TTL
 	newParents map[aclNumber]parent // one for each ACL
 	leftovers  []leftover
 
@@ -113,6 +114,9 @@ func (p *planner) run(ctx context.Context, r *reader) (err error) {
 		return err
 	}
 	if err := p.verdict(); err != nil {
+		return err
+	}
+	if err := p.checkTTLs(ctx); err != nil {
 		return err
 	}
 	if p.Prune {
@@ -237,6 +241,9 @@ func (p *planner) addCreate(ctx context.Context, n *input) (err error) {
 	if p.forCreator == nil && namesCreator(c.acl) {
 		p.forCreator = n
 	}
+	if p.withTTL == nil && n.TTLMs != 0 {
+		p.withTTL = n
+	}
 	known := len(p.changes.acls)
 	p.outline.addCreate(n.Path, p.changes.number(c.acl))
 	if len(p.changes.acls) > known {
@@ -334,6 +341,21 @@ func (p *planner) checkReadable() error {
 	return nil
 }
 
+// checkTTLs fails if a new node needs a TTL, and the servers have none. They check that before they look at the tree.
+func (p *planner) checkTTLs(ctx context.Context) error {
+	if p.withTTL == nil {
+		return nil
+	}
+	var ops client.Ops
+	newCreate(p.Root, &input{Path: p.withTTL.Path, TTLMs: p.withTTL.TTLMs}).AddTo(&ops)
+	refusal, err := rehearse(ctx, p.Client, &ops)
+	if errors.Is(cmp.Or(err, refusal), wire.ErrUnimplemented) {
+		return p.withTTL.wrapError(unusableError("it has a TTL, but these servers have TTLs turned off; turn on extended_types " +
+			"(extendedTypesEnabled in ZooKeeper), or make such znodes permanent with: jq -c 'del(.ttl_ms)'"))
+	}
+	return err
+}
+
 // checkCounters fails if a counter that the input states cannot be raised, or if too many steps are guessed.
 func (p *planner) checkCounters(ctx context.Context) error {
 	relative := func(full string) string {
@@ -412,6 +434,9 @@ func (c *Change) requestBytes() int {
 	total := header + integer + len(c.Path) + integer
 	if !c.Delete {
 		total += integer + len(c.After)
+	}
+	if c.TTLMs != 0 {
+		total += 2 * integer
 	}
 	if c.Create {
 		total += integer

@@ -25,7 +25,7 @@ func (p *Plan) checkQuotasAtOnce(ctx context.Context) error {
 // checkQuotasInBatches refuses changes that would stop halfway at a quota.
 func (p *Plan) checkQuotasInBatches(ctx context.Context) error {
 	l := readLedger(ctx, p.im.Client, p.im.Root)
-	l.ignoreExceeded() // either the servers do not enforce these, or they refuse the first write that adds to them
+	l.ignoreExceeded() // either the servers do not enforce these and cannot say so, or they refuse the first write that adds to them
 	if err := p.addCreatesAndUpdates(l); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package subtree
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -109,7 +110,7 @@ type ledger struct {
 	unknown error             // why the quotas could not be read
 }
 
-// readLedger reads the quotas in and above the subtree at root.
+// readLedger reads the quotas in and above the subtree at root. It has none if the servers say that they enforce none.
 func readLedger(ctx context.Context, zk *client.Client, root string) *ledger {
 	l := &ledger{zk: zk, quotas: map[string]*quota{}}
 	root = realPath(zk, root)
@@ -133,7 +134,22 @@ func readLedger(ctx context.Context, zk *client.Client, root string) *ledger {
 		}
 		return err
 	})
+	if len(l.quotas) > 0 && ignoresQuotas(ctx, zk) {
+		clear(l.quotas)
+	}
 	return l
+}
+
+// ignoresQuotas reports whether the client's server says that hard quotas refuse no write. ZooKeeper cannot say.
+func ignoresQuotas(ctx context.Context, zk *client.Client) bool {
+	if extensions, _ := zk.Extensions(ctx); extensions == 0 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, client.DefaultSessionTimeout)
+	defer cancel()
+	var self struct{ Settings map[string]string }
+	reply, err := zk.Ask(ctx, "self")
+	return err == nil && json.Unmarshal([]byte(reply), &self) == nil && self.Settings["enforce_quota"] == "false"
 }
 
 // add records a write. It counts for all quotas above its node, but the servers check only the nearest one.

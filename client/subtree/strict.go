@@ -74,6 +74,7 @@ func (s *strictCheck) hashContent(n *input) uint32 {
 	maphash.WriteComparable(&h, data == nil)
 	maphash.WriteComparable(&h, maphash.Bytes(s.seed, data))
 	maphash.WriteComparable(&h, counter)
+	maphash.WriteComparable(&h, n.TTLMs)
 	entries := formatACL(n.acl)
 	slices.Sort(entries)
 	for _, entry := range entries {

@@ -44,6 +44,8 @@ type Node struct {
 	// Counter is the number that the next sequential child would get. An export leaves it out if the node has never
 	// lost a child, and no child's name looks sequential, because no number can have been used then.
 	Counter *int64 `json:"counter,omitempty"`
+	// TTLMs is the node's time to live in milliseconds, or 0. ZooKeeper does not tell it, so an export from there has none.
+	TTLMs int64 `json:"ttl_ms,omitempty"`
 }
 
 // ErrInput says that the input of an import is not an export.

@@ -3,6 +3,7 @@ package page
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -82,7 +83,6 @@ func (p *Page) exportSubtree(ctx context.Context, c *client.Client, r *http.Requ
 		"digests":    gaps.Digests,
 		"ephemerals": gaps.Ephemerals,
 		"containers": gaps.Containers,
-		"ttls":       gaps.TTLs,
 		"quotas":     gaps.Quotas,
 	}, err
 }
@@ -108,6 +108,9 @@ func (cost *importCost) add(root string, n *subtree.Node) {
 	}
 	create.ACL = wire.NewACLs(acl...)
 	cost.requestBytes += len(create.Append(wire.AppendMultiOp(nil, wire.OpCreate)))
+	if n.TTLMs != 0 {
+		cost.requestBytes += binary.Size(n.TTLMs)
+	}
 	if n.Counter != nil {
 		cost.counterSteps += *n.Counter
 	}

@@ -144,15 +144,15 @@ func TestAnExportComesBackAndNamesItsGaps(t *testing.T) {
 	f.create("/app/locks", client.CreateOptions{Mode: client.ModeContainer})
 	f.create("/app/flag", client.CreateOptions{Mode: client.ModeTTL, TTL: time.Hour})
 	var export struct {
-		First            string `json:"first_line"`
-		Last             string `json:"last_line"`
-		Nodes            []json.RawMessage
-		Containers, TTLs string
+		First      string `json:"first_line"`
+		Last       string `json:"last_line"`
+		Nodes      []json.RawMessage
+		Containers string
 	}
 	f.get("/api/subtree?path=/app", &export)
 	require.Equal(t, `{"export":"begin","origin":"/app"}`, export.First)
 	require.Contains(t, export.Containers, "/app/locks")
-	require.Contains(t, export.TTLs, "/app/flag")
+	require.Contains(t, string(export.Nodes[1]), `"ttl_ms":3600000`)
 	lines := fmt.Sprintf("%s%s%s", export.Nodes[0], export.Nodes[1], export.Nodes[2])
 	f.want(anna, "PUT subtree?path=/copy", export.First+lines+export.Last, 200, "a password in place of its hash")
 	f.want(anna, "PUT subtree?path=/copy", lines, 400, "needs the hash")

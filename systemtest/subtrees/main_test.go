@@ -53,13 +53,18 @@ func startServer(t testing.TB, isZooKeeper bool) *server {
 		c := processes.NewWith(t, 1, settings)
 		return &server{Server: c.Servers[0], cluster: c}
 	}
+	return startZooKeeper(t, "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.enforceQuota=true")
+}
+
+func startZooKeeper(t testing.TB, flags ...string) *server {
+	t.Helper()
 	_, err := os.Stat("/usr/share/java/zookeeper.jar")
 	processes.Need(t, "ZooKeeper", err == nil)
 	c := processes.Empty(t)
 	s := c.Add(1, processes.Loopback(t, 1)[0])
 	c.WriteZooCfg(s, "dataDir="+s.Data+"\nclientPortAddress="+s.Host+"\nclientPort="+portOf(t, s.Client)+
 		"\nadmin.enableServer=false\nmaxClientCnxns=0\n4lw.commands.whitelist=*\n")
-	s.Args = s.ZooKeeperArgs("", "-Dzookeeper.extendedTypesEnabled=true", "-Dzookeeper.enforceQuota=true")
+	s.Args = s.ZooKeeperArgs("", flags...)
 	c.StartAll()
 	return &server{Server: s, cluster: c, isZooKeeper: true}
 }

@@ -33,13 +33,13 @@ func newExportCommand(env *cluster.Environment) *cobra.Command {
 		Use:         "export [HOST:PORT[,HOST:PORT...]][/PATH]",
 		Annotations: flagcheck.OnlyReads.Annotations(),
 		Short:       "Write a subtree to standard output, as JSON",
-		Long: `Write the data, ACLs and sequence counters of a subtree as JSON, one znode per line,
-parents first. The paths are relative to PATH. The first line records PATH, and
+		Long: `Write the data, ACLs, TTLs and sequence counters of a subtree as JSON, one znode per
+line, parents first. The paths are relative to PATH. The first line records PATH, and
 'zabkeeper import' refuses such a file unless it is given a path too.
 
-Ephemeral znodes, /zookeeper and quotas are left out. Containers and znodes with a TTL become
-ordinary znodes. Warnings name them, but ZooKeeper does not tell which znodes are containers
-or have a TTL.
+Ephemeral znodes, /zookeeper and quotas are left out. Containers become ordinary znodes.
+Warnings name them all. ZooKeeper does not tell which znodes are containers or have a TTL,
+so from there, both become ordinary znodes without a warning.
 
 The first line announces the last, which is written only if the export is complete. If you
 may not read a znode, or the servers hide the digests in an ACL from you, the exit status
@@ -88,7 +88,7 @@ func (e *exporter) run(c *cobra.Command, args []string) error {
 		if e.acceptHiddenDigests {
 			printWarnings(env.Stderr, gaps.Digests)
 		}
-		printWarnings(env.Stderr, gaps.Ephemerals, gaps.Containers, gaps.TTLs, gaps.Quotas)
+		printWarnings(env.Stderr, gaps.Ephemerals, gaps.Containers, gaps.Quotas)
 		// Print the advice before the count, because scripts expect the count in the last line.
 		if failure == nil {
 			adviseOnRoot(env, c, args)

@@ -37,7 +37,7 @@ async function exportFile(path) {
   const { first_line: first, nodes, last_line: last, denied, ...gaps } = await api('GET', 'subtree', { path })
   const problems = []
   if (denied.length) problems.push(`Not exported, because you may not read them: ${firstOf(denied)}`)
-  for (const text of [gaps.warning, gaps.digests, gaps.ephemerals, gaps.containers, gaps.ttls, gaps.quotas]) {
+  for (const text of [gaps.warning, gaps.digests, gaps.ephemerals, gaps.containers, gaps.quotas]) {
     if (text) problems.push(`Warning: ${text}`)
   }
   if (!last) problems.push('The file is incomplete, so an import will refuse it')

@@ -82,6 +82,30 @@ func hasSessions(at string, n int) bool {
 	return strings.Contains(stdout, fmt.Sprintf("zk_global_sessions\t%d\n", n))
 }
 
+func TestScriptWithClosedOutput(t *testing.T) {
+	at := embedded.Start(t)
+	for name, want := range map[string]struct {
+		line, says   string
+		status, last int
+	}{
+		"cli":  {"cli\t" + at, "stopped at line 1; that line took effect", 1, 1},
+		"link": {"zkCli.sh\t-server\t" + at, "", 0, 0},
+	} {
+		reader, writer, err := os.Pipe()
+		require.NoError(t, err)
+		require.NoError(t, reader.Close())
+		var said strings.Builder
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestChild$")
+		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), childLine+"="+want.line), writer, &said
+		cmd.Stdin = strings.NewReader("ls /\nls /\ncreate /" + name + "\n")
+		_ = cmd.Run() // the status is checked below
+		require.NoError(t, writer.Close())
+		require.Equal(t, want.status, cmd.ProcessState.ExitCode(), said.String())
+		require.Contains(t, said.String(), want.says)
+		runAt(t, at, want.last, "", "stat /"+name)
+	}
+}
+
 func TestClosedOutputClosesTheSession(t *testing.T) {
 	at := embedded.Start(t)
 	t.Setenv("ZABKEEPER_SERVERS", at)

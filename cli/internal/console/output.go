@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"os/signal"
 	"sync/atomic"
 	"syscall"
 
@@ -15,6 +16,25 @@ import (
 type Output struct {
 	w        io.Writer
 	firstErr atomic.Pointer[error]
+	onClose  atomic.Int32 // a ClosedPipe
+}
+
+// ClosedPipe is what a write does if the reader of the output has gone, as after '| head'.
+type ClosedPipe int32
+
+// The values of ClosedPipe.
+const (
+	EndsProcess ClosedPipe = iota
+	FailsWrite
+	DiscardsText
+)
+
+// OnClosedPipe chooses what later writes do. With any choice but the default, a closed standard error no longer ends the process either.
+func (o *Output) OnClosedPipe(choice ClosedPipe) {
+	if choice != EndsProcess {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	}
+	o.onClose.Store(int32(choice))
 }
 
 // NewOutput returns an Output that writes to w.
@@ -22,7 +42,11 @@ func NewOutput(w io.Writer) *Output { return &Output{w: w} }
 
 func (o *Output) Write(p []byte) (int, error) {
 	n, err := o.w.Write(p)
-	if o.w == io.Writer(os.Stdout) && errors.Is(err, syscall.EPIPE) {
+	switch choice := ClosedPipe(o.onClose.Load()); {
+	case !errors.Is(err, syscall.EPIPE):
+	case choice == DiscardsText:
+		return len(p), nil
+	case choice == EndsProcess && o.w == io.Writer(os.Stdout):
 		interrupt.BrokenOutput()
 	}
 	if err != nil {

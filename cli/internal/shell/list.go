@@ -21,7 +21,7 @@ func listCommand() *command {
 		examples: []string{"/app", "-R --values /app"},
 		long: "With -l and -o json, each child also has the time of its last change, as mtime.\n" +
 			"For the recent changes of a whole subtree, use 'zabkeeper history' with --path and --since.",
-		maxArgs: 1, paths: 1, topLevel: true, readsAhead: true, run: runList, noTimeout: true,
+		maxArgs: 1, paths: 1, topLevel: true, run: runList, noTimeout: true,
 		flagRules: []flagcheck.Rule{
 			flagcheck.With("recursive").Ignores("stat"),
 			flagcheck.With("values").Ignores("stat"),

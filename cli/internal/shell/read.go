@@ -119,16 +119,22 @@ func runGet(ctx context.Context, sh *shell, in *input) (result, error) {
 			_, _ = fmt.Fprintf(sh.Stderr, "warning: --%s has no effect with JSON or YAML\n", flag)
 		}
 	}
-	text := string(data)
+	// A script keeps many results until their turn, so each has the data only in the form that is printed.
+	var text string
+	value := map[string]any{"path": in.args[0]}
 	switch {
+	case sh.format != console.Text:
+		value["data"] = dataValue(data)
 	case data == nil:
-		text = "null"
+		text = "null\n"
 	case in.bool("hex"):
-		text = hexDump(data)
+		text = hexDump(data) + "\n"
 	case in.bool("base64"):
-		text = base64.StdEncoding.EncodeToString(data)
+		text = base64.StdEncoding.EncodeToString(data) + "\n"
+	default:
+		text = string(data) + "\n"
 	}
-	return withStat(in, text+"\n", map[string]any{"path": in.args[0], "data": dataValue(data)}, stat), err
+	return withStat(in, text, value, stat), err
 }
 
 // dataValue returns a znode's data as JSON and YAML show it: null, a string, or base64 if it is not text.
@@ -144,7 +150,10 @@ func dataValue(data []byte) any {
 
 func runRead(ctx context.Context, sh *shell, in *input) (result, error) {
 	data, _, err := sh.client.Get(ctx, in.args[0])
-	return result{string(data), dataValue(data)}, err
+	if sh.format != console.Text {
+		return result{value: dataValue(data)}, err
+	}
+	return result{text: string(data)}, err
 }
 
 func runStat(ctx context.Context, sh *shell, in *input) (result, error) {

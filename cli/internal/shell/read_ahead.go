@@ -2,7 +2,6 @@ package shell
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,23 +17,15 @@ import (
 )
 
 // A script sends the requests of consecutive reads together, in the order of their lines. Each line still runs in its turn, and only
-// takes its result from here. So a result that may differ from one read in turn is simply dropped, with all that follow it.
+// takes its result from here. Only after a lost connection may a result differ from one read in turn; it is then dropped, with all that follow it.
 
-const (
-	// A batch shrinks after large or dropped results, and grows otherwise, up to the second of these numbers of reads.
-	batchReadsFirst = 16
-	batchReadsMax   = 256
-	// batchBytesMax limits the text of the results that wait for their turn.
-	batchBytesMax = 8 << 20
-)
+// batchReadsMax limits the reads that are under way or wait for their turn, and so their memory. A list of children has no
+// limit to its size, so ls is not read ahead.
+const batchReadsMax = 64
 
 // earlyReads has the reads of a script that were started before their turn. The zero value has none.
 type earlyReads struct {
 	reads   []*earlyRead // in the order of their lines
-	size    int          // of the last batch
-	waste   bool         // the last batch has dropped a read
-	bytes   atomic.Int64 // of the last batch's results
-	taken   atomic.Int64 // how many of those bytes have had their turn
 	hasSent bool         // there has been a batch
 
 	cancel  context.CancelFunc
@@ -51,7 +42,6 @@ type earlyRead struct {
 	result   result
 	err      error
 	requests atomic.Int32
-	dropped  bool // the batch had no room for the result
 }
 
 // startReads starts a batch with a line and the reads after it, as far as their text has already arrived. It does nothing while
@@ -67,11 +57,10 @@ func (sh *shell) startReads(ctx context.Context, number int, line string, follow
 		return
 	}
 	a.stop()
-	a.resize()
 	batch := []*earlyRead{first}
 	for next := range bytes.Lines(following) {
 		number++
-		if len(batch) == a.size || !bytes.HasSuffix(next, []byte("\n")) {
+		if len(batch) == batchReadsMax || !bytes.HasSuffix(next, []byte("\n")) {
 			break
 		}
 		if commandLine(string(next)) == "" {
@@ -89,19 +78,8 @@ func (sh *shell) startReads(ctx context.Context, number int, line string, follow
 	a.reads, a.hasSent = batch, true
 	ctx, a.cancel = context.WithCancel(ctx)
 	for _, r := range batch {
-		a.start(ctx, sh, r, r == first)
+		a.start(ctx, sh, r)
 	}
-}
-
-// resize chooses the size of the next batch by what became of the last one.
-func (a *earlyReads) resize() {
-	if a.bytes.Swap(0) > batchBytesMax/2 || a.waste {
-		a.size = max(a.size/2, 1)
-	} else {
-		a.size = cmp.Or(min(a.size*2, batchReadsMax), batchReadsFirst)
-	}
-	a.waste = false
-	a.taken.Store(0)
 }
 
 // plainRead parses a line that only reads, usually with one request, and prints nothing but its result. For any other
@@ -138,7 +116,7 @@ func commandLine(line string) string {
 }
 
 // start returns when the read has its place in the session's order.
-func (a *earlyReads) start(ctx context.Context, sh *shell, r *earlyRead, isFirst bool) {
+func (a *earlyReads) start(ctx context.Context, sh *shell, r *earlyRead) {
 	queued := make(chan struct{})
 	ctx = sendorder.WhenQueued(ctx, func() {
 		if r.requests.Add(1) == 1 {
@@ -147,12 +125,7 @@ func (a *earlyReads) start(ctx context.Context, sh *shell, r *earlyRead, isFirst
 	})
 	a.running.Go(func() {
 		defer close(r.done)
-		res, err := r.command.run(ctx, sh, r.input)
-		if a.bytes.Add(int64(len(res.text)))-a.taken.Load() > batchBytesMax && !isFirst {
-			r.dropped = true
-			return
-		}
-		r.result, r.err = res, err
+		r.result, r.err = r.command.run(ctx, sh, r.input)
 	})
 	select {
 	case <-queued:
@@ -177,7 +150,6 @@ func (a *earlyReads) stop() {
 		a.cancel()
 		a.running.Wait()
 	}
-	a.waste = a.waste || len(a.reads) > 0
 	a.reads, a.cancel = nil, nil
 }
 
@@ -192,13 +164,12 @@ func (r *earlyRead) isDone() bool {
 
 // isAnswered reports whether a finished read has a server's answer, which a failure of the connection is not.
 func (r *earlyRead) isAnswered() bool {
-	return !r.dropped && (r.err == nil || errors.Is(r.err, client.ErrNoNode) || errors.Is(r.err, client.ErrNoAuth))
+	return r.err == nil || errors.Is(r.err, client.ErrNoNode) || errors.Is(r.err, client.ErrNoAuth)
 }
 
 // runCommand runs a parsed command within its time limit, or takes the result of its early read.
 func (sh *shell) runCommand(ctx context.Context, c *command, in *input, limit time.Duration) (res result, err error) {
 	r := sh.early
-	defer func() { sh.ahead.taken.Add(int64(len(res.text))) }()
 	// This read may wait behind the replies to dropped ones. The client still limits the time between two replies.
 	if c.readsAhead && sh.ahead.hasSent {
 		limit = 0
@@ -212,11 +183,10 @@ func (sh *shell) runCommand(ctx context.Context, c *command, in *input, limit ti
 	}
 	err = sh.interruptible(ctx, limit, func(ctx context.Context) (err error) {
 		if r != nil {
-			if res, err = sh.ahead.await(ctx, r); !r.dropped {
-				return err
-			}
+			res, err = sh.ahead.await(ctx, r)
+		} else {
+			res, err = c.run(ctx, sh, in)
 		}
-		res, err = c.run(ctx, sh, in)
 		return err
 	})
 	return res, err

@@ -94,13 +94,13 @@ func TestReadsKeepTheirOrderAcrossLostConnections(t *testing.T) {
 func TestOnlyConsecutiveReadsGoAhead(t *testing.T) {
 	_, addr := newServer(t)
 	for following, want := range map[string]int{
-		"get /b\n\n# comment\nstat /c\nls\n": 4,
+		"get /b\n\n# comment\nstat /c\nls\n": 3,
 		"get /b\nget /incomplete":            2,
 		"get /b\nset /a x\nget /a\n":         2,
 		"addauth digest a:b\nget /a\n":       0,
 		"get -w /b\nget /a\n":                0,
 		"sleep 1\nget /a\n":                  0,
-		strings.Repeat("get /a\n", 1000):     batchReadsFirst,
+		strings.Repeat("get /a\n", 1000):     batchReadsMax,
 	} {
 		sh, _ := newInteractive(t, addr)
 		require.NoError(t, sh.connect(t.Context()))
@@ -111,46 +111,25 @@ func TestOnlyConsecutiveReadsGoAhead(t *testing.T) {
 	}
 }
 
-func TestLargeValuesAreReadWhole(t *testing.T) {
-	_, addr := newServer(t)
-	sh, screen := newInteractive(t, addr)
-	value := strings.Repeat("x", 900<<10)
-	sh.Stdin = strings.NewReader("create /a " + value + "\n" + strings.Repeat("read /a\n", 30))
-	require.NoError(t, sh.run(t.Context(), nil))
-	require.Equal(t, len("Created /a\n")+30*len(value), screen.Len())
-	require.Less(t, sh.ahead.size, batchReadsFirst)
-}
-
-// printSignal is an output that reports each write.
-type printSignal chan struct{}
-
-func (s printSignal) Write(p []byte) (int, error) {
-	s <- struct{}{}
-	return len(p), nil
-}
-
-// The link is slower than the output: the server sends each value only when the previous one has been printed.
-func TestLargeValuesCrossASlowLinkOnce(t *testing.T) {
-	const lines = batchReadsFirst
+func TestLargeValuesAfterSmallOnesAreFetchedOnce(t *testing.T) {
+	const small, large = 300, 30
 	s, addr := newServer(t)
 	sh, _ := newInteractive(t, addr)
-	sh.Stdin = strings.NewReader("create /a " + strings.Repeat("x", 900<<10) + "\n")
+	value := strings.Repeat("x", 900<<10)
+	sh.Stdin = strings.NewReader("create /small x\ncreate /large " + value + "\n")
 	require.NoError(t, sh.run(t.Context(), nil))
-	printed := make(printSignal, lines)
 	var reads atomic.Int64
 	s.Decide(func(r clienttest.Request) clienttest.Action {
-		if r.Op == wire.OpGetData && r.Path == "/a" && reads.Add(1) > 1 {
-			select {
-			case <-printed:
-			case <-t.Context().Done():
-			}
+		if r.Op == wire.OpGetData && r.Path == "/large" {
+			reads.Add(1)
 		}
 		return clienttest.Answer
 	})
-	sh, _ = newInteractive(t, addr)
-	sh.out, sh.Stdin = newScreen(printed), strings.NewReader(strings.Repeat("read /a\n", lines))
+	sh, screen := newInteractive(t, addr)
+	sh.Stdin = strings.NewReader(strings.Repeat("read /small\n", small) + strings.Repeat("read /large\n", large))
 	require.NoError(t, sh.run(t.Context(), nil))
-	require.EqualValues(t, lines, reads.Load())
+	require.Equal(t, small+large*len(value), screen.Len())
+	require.EqualValues(t, large, reads.Load())
 }
 
 func TestRepliesToDroppedReadsDoNotUseUpTheTimeout(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/client"
@@ -30,7 +31,7 @@ const nonsenseMax = 30
 
 var errNoScript = fmt.Errorf("none of the first %d lines is a command, so this does not seem to be a script", nonsenseMax)
 
-// runScript runs the lines of a script. Ctrl-C ends the script, and so does the loss of all servers.
+// runScript runs the lines of a script. Ctrl-C ends the script, and so does the loss of all servers, or of the output's reader.
 func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 	// Catch Ctrl-C between two commands, where it would otherwise end the process without a message. Do so only for a
 	// regular file: while the shell is blocked on a pipe, Ctrl-C must still end the process.
@@ -38,6 +39,11 @@ func (sh *shell) runScript(ctx context.Context, in io.Reader) error {
 	if isRegularFile(in) {
 		signal.Notify(interrupts, os.Interrupt)
 		defer signal.Stop(interrupts)
+	}
+	if out, ok := sh.Stdout.(*console.Output); ok && sh.link.active {
+		out.OnClosedPipe(console.DiscardsText) // ZooKeeper's shell finishes its script
+	} else if ok {
+		out.OnClosedPipe(console.FailsWrite)
 	}
 	lines := scanLines(scriptReader{in})
 	defer sh.ahead.stop()
@@ -117,6 +123,8 @@ func isRegularFile(in io.Reader) bool {
 func (sh *shell) reasonToStop(line string, err error) (status int, reason error) {
 	name, _ := cutWord(line)
 	switch {
+	case errors.Is(sh.out.lost(), syscall.EPIPE):
+		return console.StatusFailed, errors.New("the reader of the output has gone")
 	case err == nil:
 		return 0, nil
 	case errors.Is(err, client.ErrNotSent) && errors.Is(err, context.DeadlineExceeded):
@@ -159,7 +167,7 @@ type unprintedError struct{ error }
 func (e *unprintedError) Unwrap() error { return e.error }
 
 func effectOf(err error) string {
-	if _, ok := errors.AsType[*unprintedError](err); ok {
+	if _, ok := errors.AsType[*unprintedError](err); ok || err == nil {
 		return fullEffect
 	}
 	explained, hasRun := errors.AsType[*explainedError](err)

@@ -313,7 +313,7 @@ func (sh *shell) finish(ctx context.Context, c *command, in *input, err error) e
 		return nil
 	}
 	// A failed write to standard output is not reported here, because package cli reports it.
-	if !sh.out.failed() {
+	if sh.out.lost() == nil {
 		err = sh.fail(label, err)
 	}
 	return &unprintedError{err}
@@ -393,7 +393,10 @@ func (s *screen) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-func (s *screen) failed() bool {
-	o, ok := s.w.(*console.Output)
-	return ok && o.Lost() != nil
+// lost returns the error of the first write that has failed, or nil.
+func (s *screen) lost() error {
+	if o, ok := s.w.(*console.Output); ok {
+		return o.Lost()
+	}
+	return nil
 }

@@ -58,7 +58,7 @@ func TestDataCannotControlTheTerminal(t *testing.T) {
 	}
 }
 
-func TestDiffShowsValuesOnATerminal(t *testing.T) {
+func TestDiffHidesValuesOnATerminalToo(t *testing.T) {
 	_, addr := newServer(t)
 	run("create /a blue-horse\ncreate /b green-zebra\n", "cli", addr)
 	user, program := openTerminal(t)
@@ -67,7 +67,8 @@ func TestDiffShowsValuesOnATerminal(t *testing.T) {
 	_ = user.SetReadDeadline(time.Now().Add(10 * time.Second))
 	line, err := bufio.NewReader(user).ReadString('\n')
 	require.NoError(t, err)
-	require.Contains(t, line, `-"blue-horse" +"green-zebra"`)
+	require.NotContains(t, line, "blue-horse")
+	require.Contains(t, errs.String(), "--values")
 }
 
 // TestNamesStayInTheirLine: a participant of an election must not be able to add a line to the output of 'elect --list',

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 	"github.com/zabkeeper/zabkeeper/storage/wal"
@@ -72,11 +73,11 @@ func TestHistory(t *testing.T) {
 		}},
 		{"--output=json", []string{
 			`{"op":"epoch","zxid":"0x100000000"}`,
-			`{"op":"create2","zxid":"0x100000001","session":"0xff","server":2,"time":7,"path":"/a","data":"eA==","flags":1}`,
-			`{"op":"setData","zxid":"0x100000002","session":"0xff","server":2,"time":7,"path":"/a","data":"eQ==","version":3}`,
+			`{"op":"create2","zxid":"0x100000001","session":"0xff","server":2,"time":7,"path":"/a","flags":1}`,
+			`{"op":"setData","zxid":"0x100000002","session":"0xff","server":2,"time":7,"path":"/a","version":3}`,
 			`{"op":"delete","zxid":"0x100000003","session":"0xff","server":2,"time":7,"path":"/a","version":-1}`,
 			`{"op":"multi","zxid":"0x100000004","session":"0xff","server":2,"time":7,` +
-				`"ops":[{"op":"check","path":"/a","version":-1},{"op":"setData","path":"/a","data":"eQ==","version":3}]}`,
+				`"ops":[{"op":"check","path":"/a","version":-1},{"op":"setData","path":"/a","version":3}]}`,
 			`{"op":"deleteRecursive","zxid":"0x100000005","session":"0xff","server":2,"time":7,"path":"/b","version":-1}`,
 			`{"op":"closeSession","zxid":"0x100000006","session":"0xff","server":2,"time":7,"reason":"closed"}`,
 			`{"op":"setData","zxid":"0x100000007","session":"0xff","server":2,"time":7}`,
@@ -87,7 +88,7 @@ func TestHistory(t *testing.T) {
 			args = []string{"history", c.flag, data}
 		}
 		status, stdout, stderr := run("", args...)
-		if status != 0 || stderr != "" || stdout != strings.Join(c.want, "\n")+"\n" {
+		if status != 0 || stderr != console.ValuesLeftOut+"\n" || stdout != strings.Join(c.want, "\n")+"\n" {
 			t.Errorf("%q: got %d %q\n%s", c.flag, status, stderr, stdout)
 		}
 	}
@@ -189,6 +190,16 @@ func TestHistoryTellsRefusedValuesFromWrittenOnes(t *testing.T) {
 	require.Zero(t, status, stderr)
 	require.Regexp(t, `value="first".* result=ok\n.*value="second".* result=(?i:bad.?version)`, stdout)
 	require.Empty(t, stderr)
+
+	const encoded = "Zmlyc3Q="
+	for _, format := range []string{"json", "yaml"} {
+		_, stdout, stderr = run("", "history", data, "-o", format)
+		require.NotContains(t, stdout, encoded)
+		require.Contains(t, stderr, "--values")
+		_, stdout, stderr = run("", "history", data, "-o", format, "--values")
+		require.Contains(t, stdout, encoded)
+		require.Empty(t, stderr)
+	}
 
 	status, stdout, stderr = run("", "history", data, "--values", "--replay=false")
 	require.Zero(t, status, stderr)

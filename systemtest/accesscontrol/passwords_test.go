@@ -67,7 +67,7 @@ snapshot = true
 	processes.Eventually(t, "the archive has the last write", func() bool {
 		folders, _ := filepath.Glob(filepath.Join(archive, "2*"))
 		require.Len(t, folders, 1)
-		archived, _ = exec.Command(processes.Binary, "history", "-o", "json", folders[0]).Output()
+		archived, _ = exec.Command(processes.Binary, "history", "-o", "json", "--values", folders[0]).Output()
 		return bytes.Contains(archived, []byte(lastPath))
 	})
 	assert.NotContains(t, string(archived), markedPassword)

@@ -224,7 +224,7 @@ func (r *run) finish() {
 	r.checkWrites()
 	assert.NoError(r, recorded.Check(r.cluster.Addresses()))
 	r.cluster.SameHistories()
-	assert.NoError(r, recorded.CheckAgainst(r.cluster.History(r.cluster.Servers[0], "--output=json")))
+	assert.NoError(r, recorded.CheckAgainst(r.cluster.JSONHistory(r.cluster.Servers[0])))
 	r.Logf("%v; history: %+v", r.steps, recorded.Traffic())
 }
 

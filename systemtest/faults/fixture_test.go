@@ -164,7 +164,7 @@ func (f *fixture) saveLogs(seed uint64) {
 		return
 	}
 	for _, p := range f.cluster.Servers {
-		history, _ := processes.Run("history", "--output=json", p.Data)
+		history, _ := processes.Run("history", "--output=json", "--values", "--replay=false", p.Data)
 		for name, text := range map[string]string{"log": p.ReadLog(), "history": history} {
 			file := filepath.Join(dir, fmt.Sprintf("server-%d.%s", p.ID, name))
 			assert.NoError(f, os.WriteFile(file, []byte(text), 0o644))

@@ -42,7 +42,7 @@ func (f *fixture) check(h *history.History) {
 	assert.NoError(f, h.Check(clientAddresses(f.cluster.Servers)))
 	checked := time.Now()
 	f.cluster.SameHistories()
-	assert.NoError(f, h.CheckAgainst(f.cluster.History(f.cluster.Servers[0], "--output=json")))
+	assert.NoError(f, h.CheckAgainst(f.cluster.JSONHistory(f.cluster.Servers[0])))
 	f.Logf("checked in %.1f s, histories compared in %.1f s", checked.Sub(begin).Seconds(), time.Since(checked).Seconds())
 	if f.afterCheck != nil {
 		f.afterCheck()

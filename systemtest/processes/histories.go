@@ -12,12 +12,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
 )
 
-// History returns what "zabkeeper history" prints for a server, line by line. The flag chooses the format.
-func (c *Cluster) History(s *Server, flag string) []string {
+// History returns what "zabkeeper history" prints for a server, line by line. The flags choose the format.
+func (c *Cluster) History(s *Server, flags ...string) []string {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, Binary, "history", flag, s.Data).Output()
+	out, err := exec.CommandContext(ctx, Binary, append([]string{"history", s.Data}, flags...)...).Output()
 	if err != nil {
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 			err = fmt.Errorf("%w: %s", err, exit.Stderr)
@@ -25,6 +25,12 @@ func (c *Cluster) History(s *Server, flag string) []string {
 		c.t.Fatal(err)
 	}
 	return strings.Split(strings.TrimSpace(string(out)), "\n")
+}
+
+// JSONHistory is History as JSON, with the values.
+func (c *Cluster) JSONHistory(s *Server) []string {
+	c.t.Helper()
+	return c.History(s, "--output=json", "--values", "--replay=false")
 }
 
 // SameHistories checks that all servers have committed the same records. If a log begins later, after

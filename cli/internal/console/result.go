@@ -10,3 +10,6 @@ func PrintResult(w io.Writer, format Format, text string, value any) error {
 	_, err := io.WriteString(w, text+"\n")
 	return err
 }
+
+// ValuesLeftOut is the line on standard error of every command that shows values only with --values.
+const ValuesLeftOut = "values are left out, because they may be secret; --values shows them"

@@ -44,7 +44,7 @@ func newDiffCommand(env *cluster.Environment) *cobra.Command {
 		Annotations: flagcheck.OnlyReads.Annotations(),
 		Short:       "Compare the data of two clusters, or of a cluster and a file",
 		Long: `Compare the data and ACLs of two trees, znode by znode. Values may be secret, so they
-are shown only on a terminal, or with --values.
+are shown only with --values.
 
 Each argument is one of these:
 
@@ -65,14 +65,11 @@ completely, and 3 if no server could be reached.`,
   zabkeeper diff old:2181/app new:2181/app`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			if !c.Flags().Changed("values") {
-				_, d.showsValues = console.Terminal(env.Stdout)
-			}
 			return d.run(c.Context(), args)
 		},
 	}
 	d.output.AddTo(c)
-	c.Flags().BoolVar(&d.showsValues, "values", false, "show how the values differ, even if the output is not a terminal")
+	c.Flags().BoolVar(&d.showsValues, "values", false, "show how the values differ")
 	c.Flags().BoolVar(&d.numbers, "numbers", false, "also compare zxids, times and versions, which 'follow' copies")
 	c.Flags().BoolVar(&d.acceptHiddenDigests, "accept-hidden-digests", false, "succeed although the digests in some ACLs cannot be compared")
 	flagcheck.Declare(c, flagcheck.Address(func(l *flagcheck.Line) bool { return l.HasAddress(0) && l.HasAddress(1) }))
@@ -92,7 +89,7 @@ func (d *differ) run(ctx context.Context, args []string) error {
 		printWarnings(d.env.Stderr, []string{"did not compare the digests in the ACL of " + d.hidden.String()})
 	}
 	if d.hasHiddenValues {
-		_, _ = fmt.Fprintln(d.env.Stderr, "values are left out, because they may be secret; --values shows them")
+		_, _ = fmt.Fprintln(d.env.Stderr, console.ValuesLeftOut)
 	}
 	var different error
 	if d.different > 0 {

@@ -32,8 +32,10 @@ continuous backup will do, too. In both cases, standard error says if the log be
 identities. A closeSession has a reason: closed by the client, expired, or ended by an
 operator. Transactions that changed nothing are printed too, such as a set with the wrong
 version, or the barrier by which a server learns which writes were lost with a leader.
-Filters can be combined, and print long lines. --values adds to those what was written, in
-quotes. Of a value beyond 80 bytes, it prints the beginning and the length.
+Filters can be combined, and print long lines.
+
+Values may be secret, so every format has them only with --values. A long line has them in
+quotes, and of a value beyond 80 bytes only the beginning and the length.
 
 The log has only requests. With a filter, --values or --replay, the command replays them on
 a copy of the tree, and adds the result, the name of a sequential znode, and the ephemeral
@@ -41,8 +43,8 @@ znodes that ended with a session. Only a value with result=ok was written. The r
 as much memory as the tree; with DATA_DIR, --replay=false does without.
 
 With -o json, each line is an object with op, zxid, session, server, time (milliseconds
-since 1970), address, identities and the arguments of the operation: path, data (base64),
-version and flags, or ops for a multi.`
+since 1970), address, identities and the arguments of the operation: path, version, flags
+and, with --values, data (base64); or ops for a multi.`
 
 // history is the command that prints the transactions of a log.
 type history struct {
@@ -51,6 +53,8 @@ type history struct {
 	long, replay bool
 	values       bool
 	filter       *backup.HistoryFilter
+
+	hasHiddenValues bool
 }
 
 func newHistoryCommand(env *cluster.Environment) *cobra.Command {
@@ -68,6 +72,7 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 			if h.filter, err = given.filter(time.Now()); err != nil {
 				return err
 			}
+			defer h.mentionHiddenValues()
 			if len(args) == 0 {
 				return h.ask(c.Context())
 			}
@@ -83,7 +88,7 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 	}
 	f := c.Flags()
 	f.BoolVar(&h.long, "long", false, "also print session, server, time, path and client")
-	f.BoolVar(&h.values, "values", false, "like --long, and also print what was written")
+	f.BoolVar(&h.values, "values", false, "also print what was written; as text, in long lines")
 	f.BoolVar(&h.replay, "replay", false, "find out the results (default: with a filter or --values)")
 	f.StringVar(&given.path, "path", "", "only transactions on this znode or below it")
 	f.StringVar(&given.session, "session", "", "only transactions of this session")
@@ -97,13 +102,29 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 		flagcheck.When("without a directory", func(l *flagcheck.Line) bool { return !hasDirectory(l) }).Ignores("replay"),
 	)
 	c.MarkFlagsMutuallyExclusive("long", "output")
-	c.MarkFlagsMutuallyExclusive("values", "output")
 	return c
 }
 
 func hasDirectory(l *flagcheck.Line) bool { return len(l.Args) > 0 }
 
+func (h *history) hideValue(d *backup.HistoryDetails) {
+	h.hasHiddenValues = h.hasHiddenValues || len(d.Data) > 0
+	d.Data = nil
+}
+
+func (h *history) mentionHiddenValues() {
+	if h.hasHiddenValues {
+		_, _ = fmt.Fprintln(h.env.Stderr, console.ValuesLeftOut)
+	}
+}
+
 func (h *history) printEntry(out io.Writer, e *backup.HistoryEntry) error {
+	if !h.values {
+		h.hideValue(&e.HistoryDetails)
+		for i := range e.Ops {
+			h.hideValue(&e.Ops[i].HistoryDetails)
+		}
+	}
 	if h.format != console.Text {
 		return h.format.Write(out, e)
 	}

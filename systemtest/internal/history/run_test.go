@@ -47,7 +47,7 @@ func finish(t *testing.T, cluster *processes.Cluster, l *Load) {
 	require.NoError(t, recorded.Check(cluster.Addresses()))
 	t.Logf("%d entries in %d parts checked in %v", len(recorded.all()), len(recorded.parts), time.Since(begin))
 	cluster.SameHistories()
-	require.NoError(t, recorded.CheckAgainst(cluster.History(cluster.Servers[0], "--output=json")))
+	require.NoError(t, recorded.CheckAgainst(cluster.JSONHistory(cluster.Servers[0])))
 }
 
 func TestHealthy(t *testing.T) {

@@ -30,7 +30,7 @@ type step struct {
 	Data []byte
 }
 
-// CheckAgainst compares the record with a server's log. The lines are the output of "zabkeeper history -o json", taken
+// CheckAgainst compares the record with a server's log. The lines are the output of "zabkeeper history -o json --values", taken
 // after the server has logged everything. Every acknowledged write must be there once, with the zxid of its reply, and
 // a write of unknown outcome at most once. There must be no other writes to the load's znodes. The order must respect
 // real time. Unlike Check, CheckAgainst can also test the order of writes whose replies had no zxid, except for

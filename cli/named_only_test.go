@@ -28,20 +28,22 @@ func TestAnEmptyNameStopsExportAndStat(t *testing.T) {
 	}
 }
 
-func TestAnEmptyChrootStopsExportAndStat(t *testing.T) {
+func TestAnEmptyChrootStopsExport(t *testing.T) {
 	at := embedded.Start(t)
 	empty := at + "/"
 	t.Setenv("ZABKEEPER_SERVERS", empty)
 	for _, args := range [][]string{
 		{"export", empty}, {"export", "--server", empty}, {"export"}, {"export", "/zookeeper"},
-		{"stat", "--server", empty, "/"}, {"cli", empty, "stat", "/"}, {"stat", "/"},
 	} {
 		status, stdout, stderr := run("", args...)
 		assert.Equal(t, console.StatusUsage, status, args)
 		assert.Empty(t, stdout, args)
 		assert.Contains(t, stderr, unsetHint, args)
 	}
-	for _, args := range [][]string{{"export", at}, {"export", "--server", at, "/"}, {"cli", at, "stat", "/"}, {"ls", "/"}} {
+	for _, args := range [][]string{
+		{"export", at}, {"export", "--server", at, "/"}, {"ls", "/"},
+		{"stat", "--server", empty, "/"}, {"cli", empty, "stat", "/"}, {"stat", "/"},
+	} {
 		status, _, stderr := run("", args...)
 		assert.Zero(t, status, stderr)
 	}

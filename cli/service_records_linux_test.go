@@ -8,6 +8,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -21,7 +22,14 @@ import (
 const (
 	servicePort = "ZABKEEPER_TEST_SERVICE_PORT"
 	serviceName = "_zookeeper._tcp.example.test"
+	lateName    = "_late._tcp.example.test" // it is missing for longer than a command without --timeout waits
 )
+
+var lateQuestions atomic.Int32
+
+func hasRecord(name string) bool {
+	return name == serviceName+"." || name == lateName+"." && lateQuestions.Add(1) > 5
+}
 
 // pretendServiceRecord gives a child a DNS server whose only record names a port of localhost.
 func pretendServiceRecord() {
@@ -45,7 +53,7 @@ func answerQuestion(c net.Conn, port uint16) {
 		return
 	}
 	m.Response, m.Authoritative, m.RCode, m.Additionals = true, true, dnsmessage.RCodeNameError, nil
-	if q := m.Questions[0]; q.Type == dnsmessage.TypeSRV && q.Name.String() == serviceName+"." {
+	if q := m.Questions[0]; q.Type == dnsmessage.TypeSRV && hasRecord(q.Name.String()) {
 		m.RCode = dnsmessage.RCodeSuccess
 		m.Answers = []dnsmessage.Resource{{
 			Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class},
@@ -65,16 +73,22 @@ func TestCommandsFindServersByServiceRecords(t *testing.T) {
 		status int
 		says   string
 	}{
-		"get --server SERVICE/shop /colour":           {0, "blue\n"},
-		"cli SERVICE get /shop/colour":                {0, "blue\n"},
-		"zkCli.sh -server SERVICE/shop get /colour":   {0, "blue\n"},
-		"export SERVICE/shop":                         {0, `"path":"/colour"`},
-		"diff SERVICE/shop " + at + "/shop":           {0, ""},
-		"put --server SERVICE /other x":               {0, ""},
-		"status SERVICE":                              {0, "localhost:" + port},
-		"put --server SERVICE/shop/ /other x":         {console.StatusUsage, unsetHint},
-		"get --server SERVICE:2181 /":                 {console.StatusUsage, "without a port"},
-		"get --server dns-srv://other.example.test /": {console.StatusNoServers, "SRV records of other.example.test"},
+		"get --server SERVICE/shop /colour":                                 {0, "blue\n"},
+		"cli SERVICE get /shop/colour":                                      {0, "blue\n"},
+		"zkCli.sh -server SERVICE/shop get /colour":                         {0, "blue\n"},
+		"export SERVICE/shop":                                               {0, `"path":"/colour"`},
+		"diff SERVICE/shop " + at + "/shop":                                 {0, ""},
+		"put --server SERVICE /other x":                                     {0, ""},
+		"status SERVICE":                                                    {0, "localhost:" + port},
+		"put --server SERVICE/shop/ /other x":                               {console.StatusUsage, unsetHint},
+		"get --server SERVICE:2181 /":                                       {console.StatusUsage, "without a port"},
+		"get --server dns-srv://other.example.test /":                       {console.StatusNoServers, "other.example.test: no SRV records"},
+		"status dns-srv://other.example.test":                               {console.StatusNoServers, "other.example.test"},
+		"lock --server dns-srv://other.example.test /lock -- true":          {125, "no SRV records"},
+		"lock --server SERVICE /lock -- printenv ZABKEEPER_SERVERS":         {0, "dns-srv://" + serviceName + "\n"},
+		"get --timeout 1m --server dns-srv://" + lateName + " /shop/colour": {0, "blue\n"},
+		"status --local SERVICE":                                            {0, "Mode: "},
+		"word srvr SERVICE":                                                 {0, "Mode: "},
 	} {
 		c := startChild(t, "", strings.Fields(strings.ReplaceAll(line, "SERVICE", "dns-srv://"+serviceName))...)
 		require.NoError(t, c.input.Close())
@@ -84,6 +98,6 @@ func TestCommandsFindServersByServiceRecords(t *testing.T) {
 		said := string(output) + readFile(t, c.errors.Name())
 		assert.Equal(t, want.status, c.ProcessState.ExitCode(), "%s: %s", line, said)
 		assert.Contains(t, said, want.says, line)
-		assert.NotContains(t, said, "warning", line)
+		assert.NotContains(t, said, "warning:", line)
 	}
 }

@@ -82,7 +82,7 @@ func checkExportedPath(env *cluster.Environment, args []string) error {
 	if slices.Contains(args, "") {
 		return flagcheck.Empty("an argument")
 	}
-	return env.Cluster.EmptyNameInPath(cluster.Address(args))
+	return env.Cluster.EmptyNameInPath(cluster.Address(args), false)
 }
 
 // checkArguments refuses a dash in the place of a file, and empty names in a line that writes.

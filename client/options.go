@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -116,7 +117,7 @@ type Dialer = func(ctx context.Context, network, address string) (net.Conn, erro
 // only server is "dns-srv://name", which Dial looks up.
 func ParseConnectString(s string) (servers []string, chroot string, err error) {
 	hosts, chroot := connectstring.Split(s)
-	if name, ok := connectstring.ServiceName(hosts); ok {
+	if name, ok := resolver.ServiceName(hosts); ok {
 		if name == "" || strings.ContainsAny(name, ",: ") {
 			return nil, "", fmt.Errorf("%w: %q needs one name, without a port; want dns-srv://name[/chroot]", ErrOptions, hosts)
 		}

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
-	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
 // SetServers replaces the servers that the client tries, as after a change of the cluster's members. It takes what Options.Servers
@@ -63,14 +62,14 @@ type serverList struct {
 }
 
 func isService(server string) bool {
-	_, is := connectstring.ServiceName(server)
+	_, is := resolver.ServiceName(server)
 	return is
 }
 
 // init takes Options.Servers. If they name a service, the list is empty until lookUp has succeeded.
 func (l *serverList) init(servers []string, prefetch bool) {
 	l.prefetch = prefetch
-	if name, is := connectstring.ServiceName(servers[0]); is {
+	if name, is := resolver.ServiceName(servers[0]); is {
 		l.find = func(ctx context.Context) ([]string, error) { return resolver.LookupService(ctx, name) }
 		return
 	}

@@ -32,14 +32,11 @@ import (
 // If the files that these variables name have changed, the Dialer reads them again for the next connection. If it
 // cannot use them, it keeps the earlier certificates, and warns through slog's default logger.
 //
-// In the job of 'zabkeeper lock' or 'elect', the options have that command's servers and certificates. If the user has
-// set ZABKEEPER_SERVERS to other servers or another chroot outside the job, Options fails and names both.
+// In the job of 'zabkeeper lock' or 'elect', the options have that command's servers and certificates, unless the user
+// has set ZABKEEPER_SERVERS.
 //
 // Every error names its variable and wraps client.ErrOptions. None contains a password.
 func Options() (client.Options, error) {
-	if err := envvars.JobConflict(); err != nil {
-		return client.Options{}, fmt.Errorf("%w: %w", client.ErrOptions, err)
-	}
 	v := envvars.Read()
 	var o client.Options
 	var err error
@@ -93,9 +90,7 @@ func addEncryption(o *client.Options, v envvars.Values, job envvars.Job) error {
 	}
 	o.Dialer = manager.Dial
 	// Resolve the names ahead of time. The client does that itself only if no Dialer is set.
-	if _, isService := connectstring.ServiceName(o.Servers[0]); !isService {
-		resolver.Prefetch(o.Servers...)
-	}
+	resolver.Prefetch(o.Servers...)
 	return nil
 }
 

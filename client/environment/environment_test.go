@@ -116,7 +116,7 @@ func nameSeenBy(t *testing.T, dir string, dial client.Dialer) string {
 }
 
 func TestAJobEncryptsLikeItsLockAtTheServersOfAService(t *testing.T) {
-	job := envvars.Job{Servers: []string{"a:2281"}, Chroot: "/app", UsersServers: "dns-srv://zk.example/app", TLS: true}
+	job := envvars.Job{Servers: []string{"dns-srv://zk.example"}, Chroot: "/app", UsersServers: "dns-srv://zk.example/app", TLS: true}
 	for servers, encrypts := range map[string]bool{job.UsersServers: true, "dns-srv://other.example/app": false} {
 		o, err := optionsFor(t, "SERVERS="+servers, strings.TrimPrefix(job.Variables()[0], "ZABKEEPER_"))
 		require.NoError(t, err)

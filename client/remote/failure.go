@@ -155,7 +155,9 @@ func Reason(err error) string {
 	switch {
 	case errors.Is(err, client.ErrNotServing):
 		return "the server has no leader, or too many clients; see 'zabkeeper status'"
-	case errors.As(err, &dns) && dns.IsNotFound:
+	case errors.As(err, &dns) && dns.IsNotFound && errors.As(err, new(*resolver.ServiceError)):
+		return "no SRV records"
+	case dns != nil && dns.IsNotFound:
 		return "no such host"
 	case dns != nil:
 		return "the name service does not answer"

@@ -13,6 +13,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/cli/internal/interrupt"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
@@ -193,8 +194,11 @@ func (r *restorer) printLoss(loss *backup.Loss) error {
 }
 
 func targetOf(c *cluster.Cluster) backup.Target {
-	return backup.Target{Cluster: c, Servers: c.Servers, Asker: c.Asker(), Dial: cluster.DialOperator(c)}
+	return backup.Target{Cluster: c, Servers: c.Addresses(), Asker: c.Asker(), Dial: cluster.DialOperator(c)}
 }
+
+const restoreInterrupted = "interrupted; the cluster is closed to clients until a restore has finished\n" +
+	"run the same command again; if all old holders of locks have stopped, --wait 0s skips the wait"
 
 // restoreTree replaces the cluster's tree.
 func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
@@ -204,12 +208,11 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 	copier := migration.NewCopier(ctx, cluster.DialOperator(r.target))
 	copier.Replace = r.replace
 	defer copier.Close()
-	var status wire.MirrorResponse
-	var err error
-	if r.DryRun {
-		status, err = copier.CheckEmpty()
-	} else {
+	status, err := copier.CheckEmpty()
+	if err == nil && !r.DryRun {
+		release := interrupt.Announce(r.env.Stderr, restoreInterrupted)
 		err = copier.Restore(r.restoration(state, copier))
+		release()
 	}
 	if errors.Is(err, migration.ErrInUse) {
 		return fmt.Errorf("the cluster is not empty, so nothing was restored; the source ends with %s. "+
@@ -228,6 +231,7 @@ func (r *restorer) restoreTree(ctx context.Context, state backup.Loaded) error {
 			"as_of":          backup.FormatTime(state.At),
 			"nodes":          state.Tree.NodeCount(),
 			"replaced_nodes": status.Nodes,
+			"wait_ms":        r.announceWait(state).Milliseconds(),
 		})
 	}
 	return r.printRestored(state, copier.Progress())
@@ -241,6 +245,7 @@ func (r *restorer) restoration(state backup.Loaded, copier *migration.Copier) *m
 		Source:    state.TreeHistory(),
 		Above:     max(r.above, int64(state.Highest)),
 		LastEpoch: r.lastEpoch,
+		Lease:     r.lease(state),
 		Wait:      r.wait,
 		Say:       r.Report,
 	}
@@ -248,10 +253,27 @@ func (r *restorer) restoration(state backup.Loaded, copier *migration.Copier) *m
 		defer console.ShowProgress(r.env.Stderr, func() string { return console.Copied(copier.Progress().Counts()) })()
 		return backup.Fill(state.Tree, r.sessions, into)
 	}
-	if !r.sessions {
-		restoration.Lease = time.Duration(state.Tree.LongestLease()) * time.Millisecond
-	}
 	return restoration
+}
+
+// lease returns the value of migration.Restoration.Lease.
+func (r *restorer) lease(state backup.Loaded) time.Duration {
+	if r.sessions {
+		return 0
+	}
+	return time.Duration(state.Tree.LongestLease()) * time.Millisecond
+}
+
+// announceWait says in a dry run how long clients would stay out, and returns the least of that. A cluster tells the timeouts of
+// its own sessions only when a restore begins.
+func (r *restorer) announceWait(state backup.Loaded) time.Duration {
+	wait := min(r.lease(state), r.wait)
+	text := fmt.Sprintf("clients would wait %s for the source's sessions that may hold locks", wait)
+	if r.target != nil && wait < r.wait {
+		text += ", or longer if such a session of the cluster has a longer timeout"
+	}
+	r.Report(text + "; --wait limits that")
+	return wait
 }
 
 func (r *restorer) printRestored(state backup.Loaded, copied migration.Progress) error {

@@ -101,5 +101,6 @@ func (r *restorer) describeDirectory(ctx context.Context, plan *server.Plan) err
 		"as_of":   backup.FormatTime(state.At),
 		"nodes":   state.Tree.NodeCount(),
 		"zxid":    state.Zxid.String(),
+		"wait_ms": r.announceWait(state).Milliseconds(),
 	})
 }

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 )
 
 var (
@@ -19,7 +19,7 @@ func NamesServer(arg string) bool {
 	if IsPath(arg) {
 		return false
 	}
-	if _, isService := connectstring.ServiceName(arg); isService {
+	if _, isService := resolver.ServiceName(arg); isService {
 		return true
 	}
 	first, _, several := strings.Cut(arg, ",")

@@ -21,8 +21,12 @@ func (c *Cluster) Connecting(ctx context.Context) (context.Context, context.Canc
 	return context.WithTimeout(ctx, ConnectTime)
 }
 
-// Addresses returns c.Servers.
-func (c *Cluster) Addresses() []string { return c.Servers }
+// Addresses returns the servers to ask one by one. For dns-srv://NAME, those are the present targets of its records.
+func (c *Cluster) Addresses() []string {
+	ctx, cancel := context.WithTimeout(context.Background(), ConnectTime)
+	defer cancel()
+	return resolver.Targets(ctx, c.Servers)
+}
 
 // Connect calls Dial with a timeout of ConnectTime. If o.Operator is set, it chooses the servers as AsOperator does.
 func (c *Cluster) Connect(ctx context.Context, o client.Options) (*client.Client, error) {

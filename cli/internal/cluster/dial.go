@@ -27,6 +27,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 	"github.com/zabkeeper/zabkeeper/internal/system/errno"
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // refusalGrace is how long servers may refuse connections before a command gives up. A server
@@ -35,7 +36,7 @@ const refusalGrace = 500 * time.Millisecond
 
 // Cluster describes how a command reaches a cluster: the servers' addresses, the login, and the TLS settings.
 type Cluster struct {
-	Servers []string // host:port
+	Servers []string // each HOST:PORT, or only dns-srv://NAME; see Addresses
 	Chroot  string
 	// Dialer opens encrypted connections to this cluster. If it is nil, client.DefaultDialer is used.
 	Dialer client.Dialer
@@ -52,6 +53,7 @@ type Cluster struct {
 	argument            string // the address that Find was given; it may be empty
 	scheme, credentials string
 	autodetected        bool // the user named no server, so Find chose the one on this machine
+	passedOn            bool // lock, elect or watch has chosen the servers for its job
 	closesOnSignal      bool // see Flags
 	table               *config.Table
 	standbys            []string  // see AsOperator
@@ -65,7 +67,7 @@ func (c *Cluster) Old(ctx context.Context, address string) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(servers, func(s string) bool { _, err := c.Asker().Self(ctx, s); return err != nil }) {
+	if !slices.ContainsFunc(resolver.Targets(ctx, servers), func(s string) bool { _, err := c.Asker().Self(ctx, s); return err != nil }) {
 		return nil, fmt.Errorf("%s is a zabkeeper cluster; name the ZooKeeper ensemble first, and then the new cluster; "+
 			"to copy from zabkeeper, use 'zabkeeper export' or 'zabkeeper backup create'", address)
 	}
@@ -83,6 +85,9 @@ func (c *Cluster) warnOfHostsInChroot() {
 
 // String returns a short name for prompts and messages.
 func (c *Cluster) String() string { return c.name }
+
+// NamedByUser reports whether an argument, a flag or a variable has chosen the servers.
+func (c *Cluster) NamedByUser() bool { return !c.autodetected }
 
 // LogsIn reports whether Dial logs in.
 func (c *Cluster) LogsIn() bool { return c.scheme != "" }
@@ -107,6 +112,9 @@ func shortName(c *Cluster) string {
 func (c *Cluster) At(servers []string) *Cluster {
 	other := *c
 	other.Servers, other.Chroot, other.standbys = servers, "", nil
+	if len(servers) > 1 { // a client takes dns-srv://NAME only alone
+		other.Servers = other.Addresses()
+	}
 	other.name = shortName(&other)
 	return &other
 }
@@ -177,7 +185,7 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 	}
 	dialing, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	attempts := &connectAttempts{cluster: c, began: time.Now(), last: map[string]error{}, giveUp: giveUp}
+	attempts := &connectAttempts{cluster: c, began: time.Now(), servers: c.Servers, last: map[string]error{}, giveUp: giveUp}
 	onState := o.OnState
 	o.OnState = func(s client.StateChange) {
 		attempts.record(dialing, s)
@@ -185,7 +193,7 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 			onState(s)
 		}
 	}
-	zk, err := client.Dial(dialing, o)
+	zk, err := dialWhenListed(dialing, o)
 	switch {
 	case errors.Is(err, client.ErrAuthFailed):
 		user, _, _ := strings.Cut(c.credentials, ":")
@@ -211,6 +219,29 @@ func (c *Cluster) Dial(ctx context.Context, o client.Options) (*client.Client, e
 	return zk, nil
 }
 
+// recordsPause is the time between two look-ups of SRV records that are missing.
+const recordsPause = 250 * time.Millisecond
+
+// dialWhenListed is client.Dial, but takes a failed look-up of SRV records for a failed attempt, like that of a host's name.
+func dialWhenListed(ctx context.Context, o client.Options) (*client.Client, error) {
+	for {
+		zk, err := client.Dial(ctx, o)
+		missing, isMissing := errors.AsType[*resolver.ServiceError](err)
+		if !isMissing || ctx.Err() != nil {
+			return zk, err
+		}
+		o.OnState(client.StateChange{State: client.StateConnecting, Server: o.Servers[0], Err: missing})
+		if !wait.For(recordsPause, ctx.Done()) {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+func isService(server string) bool {
+	_, is := resolver.ServiceName(server)
+	return is
+}
+
 // closeOnSignal makes TERM and HUP close the session before they end the process. Its ephemeral znodes would otherwise
 // stay until it expires, and 'zabkeeper status' would report that expiry.
 func closeOnSignal(zk *client.Client) {
@@ -227,8 +258,9 @@ type connectAttempts struct {
 	began   time.Time
 	giveUp  func()
 
-	mu   sync.Mutex
-	last map[string]error // by server
+	mu      sync.Mutex
+	servers []string         // those that the client tries
+	last    map[string]error // by server
 }
 
 func (a *connectAttempts) record(ctx context.Context, s client.StateChange) {
@@ -243,17 +275,18 @@ func (a *connectAttempts) record(ctx context.Context, s client.StateChange) {
 			err = cmp.Or(a.cluster.omission(ctx, s.Server), err)
 		}
 	}
+	servers := a.cluster.Servers
+	if !isService(s.Server) {
+		servers = resolver.Targets(ctx, servers)
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.last[s.Server] = err
-	if a.cluster.Patient || len(a.last) < len(a.cluster.Servers) || time.Since(a.began) < refusalGrace {
+	a.servers, a.last[s.Server] = servers, err
+	if a.cluster.Patient || time.Since(a.began) < refusalGrace || a.cluster.AwaitsStart && mayBeStarting(servers, a.last) {
 		return
 	}
-	if a.cluster.AwaitsStart && a.cluster.mayBeStarting(a.last) {
-		return
-	}
-	for _, err := range a.last {
-		if !isHopeless(err) {
+	for _, server := range servers {
+		if !isHopeless(a.last[server]) {
 			return
 		}
 	}
@@ -298,10 +331,10 @@ func (c *Cluster) omission(ctx context.Context, server string) error {
 func (a *connectAttempts) failure(ctx context.Context) *UnreachableError {
 	c := a.cluster
 	a.mu.Lock()
-	last := maps.Clone(a.last)
+	servers, last := a.servers, maps.Clone(a.last)
 	a.mu.Unlock()
 	reasons := map[string]string{}
-	for _, server := range c.Servers {
+	for _, server := range servers {
 		switch err := last[server]; {
 		case err == nil:
 			reasons[server] = "no answer"
@@ -311,24 +344,24 @@ func (a *connectAttempts) failure(ctx context.Context) *UnreachableError {
 			reasons[server] = strings.TrimPrefix(Reason(err), server+": ") // the error's text names the server anyway
 		}
 	}
-	return c.unreachable(reasons, last)
+	return c.unreachable(servers, reasons, last)
 }
 
 // unreachable builds the error for servers that could not be reached. Both maps are keyed by the server's address.
-func (c *Cluster) unreachable(reasons map[string]string, causes map[string]error) *UnreachableError {
-	refused := len(c.Servers) > 0 && errno.Is(causes[c.Servers[len(c.Servers)-1]], syscall.ECONNREFUSED)
+func (c *Cluster) unreachable(servers []string, reasons map[string]string, causes map[string]error) *UnreachableError {
+	refused := len(servers) > 0 && errno.Is(causes[servers[len(servers)-1]], syscall.ECONNREFUSED)
 	return &UnreachableError{
-		servers:       c.Servers,
+		servers:       servers,
 		reasons:       reasons,
 		ownIsDown:     c.autodetected && refused,
-		mayBeStarting: c.mayBeStarting(causes),
+		mayBeStarting: mayBeStarting(servers, causes),
 		argument:      c.argument,
 	}
 }
 
 // mayBeStarting reports whether the error of every server that could serve clients is one that a starting server causes.
-func (c *Cluster) mayBeStarting(causes map[string]error) bool {
-	servers := slices.DeleteFunc(slices.Clone(c.Servers), func(server string) bool { return errors.Is(causes[server], errOmits) })
+func mayBeStarting(servers []string, causes map[string]error) bool {
+	servers = slices.DeleteFunc(slices.Clone(servers), func(server string) bool { return errors.Is(causes[server], errOmits) })
 	return len(servers) > 0 && !slices.ContainsFunc(servers, func(server string) bool { return !remote.MayBeStarting(causes[server]) })
 }
 

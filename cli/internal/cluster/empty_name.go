@@ -46,9 +46,10 @@ func (f *Flags) emptyName(address string, p profile) error {
 }
 
 // EmptyNameInPath returns an error if the subtree that Find returns for this address has an empty name in its path.
-func (f *Flags) EmptyNameInPath(address string) error {
+// HOST:PORT/ counts as one, unless acceptsRoot is set.
+func (f *Flags) EmptyNameInPath(address string, acceptsRoot bool) error {
 	if strings.HasPrefix(address, "/") {
-		return cmp.Or(flagcheck.EmptyInPath(address), f.EmptyNameInPath(""))
+		return cmp.Or(flagcheck.EmptyInPath(address), f.EmptyNameInPath("", acceptsRoot))
 	}
 	p, err := f.namedProfile()
 	if err != nil {
@@ -56,7 +57,7 @@ func (f *Flags) EmptyNameInPath(address string) error {
 	}
 	given := cmp.Or(address, f.server, p.Servers, envvars.Read().Servers)
 	_, chroot := connectstring.Split(given)
-	if chroot == "/" { // the root needs no slash after the servers, so a name is missing
+	if chroot == "/" && !acceptsRoot { // the root needs no slash after the servers, so a name is missing
 		return flagcheck.EmptyInPath(given)
 	}
 	return flagcheck.EmptyInPath(cmp.Or(chroot, "/"))

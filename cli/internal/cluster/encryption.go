@@ -41,7 +41,7 @@ func (c *Cluster) WithoutTLS(ctx context.Context) *Cluster {
 	plain := *c
 	plain.Dialer = nil
 	plain.scheme, plain.credentials = "", ""
-	for _, server := range c.Servers {
+	for _, server := range c.Addresses() {
 		switch speaks, err := remote.PortSpeaksTLS(ctx, server); {
 		case err != nil:
 			continue

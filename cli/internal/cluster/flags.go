@@ -8,7 +8,6 @@ package cluster
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -179,21 +178,15 @@ func (f *Flags) AddNames(c *cobra.Command) {
 // Find returns the cluster at the given address. If the address is empty or only a path, it returns the cluster that
 // the flags name. Once Find has loaded the certificates of this machine's server, they also apply to the clusters that
 // later calls return.
-func (f *Flags) Find(address string) (*Cluster, error) { return f.find(address, request{}) }
+func (f *Flags) Find(address string) (*Cluster, error) { return f.find(address, false) }
 
 // FindToOperate is Find for commands that work on whole clusters. If the servers come from the environment, it drops a
 // chroot that a lock has passed on, and falls back on the certificates of this machine's server if that is one of theirs.
 func (f *Flags) FindToOperate(address string) (*Cluster, error) {
-	return f.find(address, request{toOperate: true})
+	return f.find(address, true)
 }
 
-// request says how a command treats the servers in the environment.
-type request struct {
-	toOperate       bool // see FindToOperate
-	ignoresConflict bool // see envvars.JobConflict
-}
-
-func (f *Flags) find(address string, r request) (*Cluster, error) {
+func (f *Flags) find(address string, toOperate bool) (*Cluster, error) {
 	p, err := f.namedProfile()
 	if err != nil {
 		return nil, err
@@ -209,11 +202,12 @@ func (f *Flags) find(address string, r request) (*Cluster, error) {
 	given := cmp.Or(address, f.server, p.Servers)
 	isInherited := given == ""
 	if isInherited {
-		if given, err = inheritedServers(r); err != nil {
-			return nil, err
-		}
+		given = envvars.Read().Servers
 	}
 	c := &Cluster{argument: argument, autodetected: given == "", warnings: f.warnings, closesOnSignal: f.ClosesOnSignal}
+	if c.passedOn = isInherited && envvars.ServersArePassedOn(); c.passedOn && toOperate {
+		given, _ = connectstring.Split(given)
+	}
 	defaultTLS := f.Defaults.TLS
 	if given == "" {
 		own := findOwnServer()
@@ -238,28 +232,16 @@ func (f *Flags) find(address string, r request) (*Cluster, error) {
 	if err := f.secure(c, p, defaultTLS); err != nil {
 		return nil, err
 	}
-	if r.toOperate && isInherited && !c.autodetected && c.Dialer == nil && !f.plain {
+	if toOperate && isInherited && !c.autodetected && c.Dialer == nil && !f.plain {
 		f.borrowCertificates(c)
 	}
 	return c, nil
 }
 
-// inheritedServers returns the connect string in the environment, or "".
-func inheritedServers(r request) (string, error) {
-	if err := jobConflict(); err != nil && !r.ignoresConflict {
-		return "", err
-	}
-	servers := envvars.Read().Servers
-	if r.toOperate && envvars.ServersArePassedOn() {
-		servers, _ = connectstring.Split(servers)
-	}
-	return servers, nil
-}
-
 // borrowCertificates encrypts like this machine's server, if that belongs to c and requires TLS.
 func (f *Flags) borrowCertificates(c *Cluster) {
 	own, isInstalled := readOwnServer(InstalledSettings)
-	if !isInstalled || own.tls == nil || !own.isNamedBy(c.Servers) {
+	if !isInstalled || own.tls == nil || !own.isNamedBy(c.Addresses()) {
 		return
 	}
 	// If this user cannot read the files, the failed connection names the flags for certificates.
@@ -351,7 +333,7 @@ func (f *Flags) DropInheritedTLS() bool {
 // parse reads a connect string, and explains common mistakes in it.
 func parse(address string) (servers []string, chroot string, err error) {
 	hosts, _ := connectstring.Split(address)
-	name, isService := connectstring.ServiceName(hosts)
+	_, isService := resolver.ServiceName(hosts)
 	if strings.Contains(address, "://") && !isService {
 		return nil, "", fmt.Errorf("%q is a URL; give HOST:PORT", address)
 	}
@@ -361,13 +343,6 @@ func parse(address string) (servers []string, chroot string, err error) {
 	servers, chroot, err = client.ParseConnectString(connectstring.Normalize(address))
 	if err != nil {
 		return nil, "", errors.New(strings.TrimPrefix(err.Error(), client.ErrOptions.Error()+": "))
-	}
-	if isService { // most commands ask each server by itself
-		ctx, cancel := context.WithTimeout(context.Background(), ConnectTime)
-		defer cancel()
-		if servers, err = resolver.LookupService(ctx, name); err != nil {
-			return nil, "", console.Exit(console.StatusNoServers, err)
-		}
 	}
 	return servers, chroot, nil
 }

@@ -2,11 +2,8 @@ package cluster
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"path/filepath"
 
-	"github.com/zabkeeper/zabkeeper/internal/diagnostics/remedy"
 	"github.com/zabkeeper/zabkeeper/internal/settings/envvars"
 )
 
@@ -26,9 +23,6 @@ func (f *Flags) JobVariables(c *Cluster) ([]string, error) {
 	}
 	job.Servers, job.Chroot = c.Servers, c.Chroot
 	job.UsersServers = usersServers()
-	// If the user's variable is empty or malformed, it names no second cluster.
-	servers, chroot, err := parse(job.UsersServers)
-	job.Conflicts = job.UsersServers != "" && err == nil && (chroot != c.Chroot || !job.HasAnyOf(servers))
 	job.TLS = job.TLS || f.tls
 	job.CA, job.Cert, job.Key = cmp.Or(f.ca, job.CA), cmp.Or(f.cert, job.Cert), cmp.Or(f.key, job.Key)
 	for _, file := range []*string{&job.CA, &job.Cert, &job.Key} {
@@ -48,16 +42,6 @@ func usersServers() string {
 		return ""
 	}
 	return envvars.Read().Servers
-}
-
-// jobConflict refuses a command that names no cluster, in a job that has two.
-func jobConflict() error {
-	conflict, is := errors.AsType[*envvars.ConflictError](envvars.JobConflict())
-	if !is {
-		return nil
-	}
-	return fmt.Errorf("%w, or add one of these to this command:\n  --server %s\n  --server %s",
-		conflict, remedy.Quote(conflict.Variable), remedy.Quote(conflict.Starter))
 }
 
 // jobProfile returns how lock, elect or watch has connected to these servers, if this process is part of its job.

@@ -86,18 +86,19 @@ func TestAJobKeepsTheUsersServers(t *testing.T) {
 		user   string
 		locks  []string // from the outermost
 		inside string   // what the job sets
-		want   string   // "" for a refusal
+		want   string
 	}{
 		"no variable":                  {"", []string{"a:1/locks"}, "", "a:1/locks"},
+		"service records":              {"", []string{"dns-srv://zk.invalid/locks"}, "", "dns-srv://zk.invalid/locks"},
 		"a common address":             {"b:1,a:1/shop", []string{"A:1,c:1/shop"}, "", "b:1,a:1/shop"},
 		"the default port":             {"a", []string{"a:2181"}, "", "a:2181"},
-		"the user's chroot":            {"a:1/shop", []string{"a:1"}, "", ""},
-		"the lock's chroot":            {"a:1", []string{"a:1/locks"}, "", ""},
-		"other servers":                {"b:1", []string{"a:1"}, "", ""},
+		"the user's chroot":            {"a:1/shop", []string{"a:1"}, "", "a:1/shop"},
+		"the lock's chroot":            {"a:1", []string{"a:1/locks"}, "", "a:1"},
+		"other servers":                {"b:1", []string{"a:1"}, "", "b:1"},
 		"set inside":                   {"b:1", []string{"a:1"}, "c:1/x", "c:1/x"},
 		"set inside to the lock's":     {"b:1", []string{"a:1"}, "a:1", "a:1"},
 		"from an outer lock":           {"", []string{"a:1/x", "b:1"}, "", "b:1"},
-		"the user's through two locks": {"a:1", []string{"a:1", "b:1"}, "", ""},
+		"the user's through two locks": {"a:1", []string{"a:1", "b:1"}, "", "a:1"},
 		"the inner lock is the user's": {"b:1", []string{"a:1", "b:1"}, "", "b:1"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -115,19 +116,11 @@ func TestAJobKeepsTheUsersServers(t *testing.T) {
 			require.NoError(t, err)
 
 			c, err := (&Flags{}).Find("")
-			_, programErr := environment.Options()
-			if test.want != "" {
-				require.NoError(t, err)
-				require.NoError(t, programErr)
-				assert.Equal(t, test.want, strings.Join(c.Servers, ",")+c.Chroot)
-				return
-			}
-			_, pathErr := (&Flags{}).Find("/path")
-			_, operatorErr := (&Flags{}).FindToOperate("")
-			for _, err := range []error{err, programErr, pathErr, operatorErr} {
-				require.ErrorContains(t, err, " is "+test.user+",")
-				require.ErrorContains(t, err, " uses "+test.locks[len(test.locks)-1]+";")
-			}
+			require.NoError(t, err)
+			assert.Equal(t, test.want, strings.Join(c.Servers, ",")+c.Chroot)
+			o, err := environment.Options()
+			require.NoError(t, err)
+			assert.Equal(t, test.want, strings.Join(o.Servers, ",")+o.Chroot)
 		})
 	}
 }

@@ -21,7 +21,7 @@ import (
 
 // onThisMachine returns the addresses that lead to this machine, each of them once. It asks no server.
 func onThisMachine(ctx context.Context, servers []string) (local []string) {
-	resolved := resolver.OnThisHost(ctx, servers)
+	resolved := resolver.OnThisHost(ctx, slices.DeleteFunc(slices.Clone(servers), isService))
 	for _, s := range servers {
 		if (isWildcard(s) || slices.Contains(resolved, s)) && !slices.Contains(local, s) {
 			local = append(local, s)
@@ -36,22 +36,23 @@ func isWildcard(address string) bool {
 	return err == nil && (host == "" || ip.IsUnspecified())
 }
 
-// FindLocal returns the one server that a health check asks, whether or not it runs. A single address on the command
-// line is taken as written. Otherwise it is the listed server that is on this machine, and 'chosen' is true.
+// FindLocal returns the one server that a health check asks, whether or not it runs. A single address is taken as written, unless
+// lock, elect or watch has passed it on. Otherwise it is the listed server that is on this machine, and 'chosen' is true.
 func (f *Flags) FindLocal(ctx context.Context, args []string) (_ *Cluster, chosen bool, err error) {
-	// A job's conflict does not matter here, because neither of its clusters can lead to another machine's server.
-	c, err := f.find(strings.Join(withoutChroots(args), ","), request{toOperate: true, ignoresConflict: true})
+	c, err := f.FindToOperate(strings.Join(withoutChroots(args), ","))
 	if err != nil {
 		return nil, false, err
 	}
-	if c.autodetected || len(c.Servers) == 1 && (c.argument != "" || f.server != "") {
-		return c.At(c.Servers), false, nil
+	servers := c.Addresses()
+	// SRV records that name only another machine's server, as while a cluster starts, are no single address.
+	if len(servers) == 1 && servers[0] == c.Servers[0] && !c.passedOn {
+		return c.At(servers), false, nil
 	}
-	local := onThisMachine(ctx, c.Servers)
+	local := onThisMachine(ctx, servers)
 	switch len(local) {
 	case 0:
 		return nil, false, fmt.Errorf("no server of %s is on this machine; name the one to ask, as in 'zabkeeper status --local %s'",
-			strings.Join(c.Servers, ","), c.Servers[0])
+			strings.Join(c.Servers, ","), servers[0])
 	case 1:
 		return c.At(local), true, nil
 	}
@@ -61,7 +62,7 @@ func (f *Flags) FindLocal(ctx context.Context, args []string) (_ *Cluster, chose
 
 func withoutChroots(addresses []string) (hosts []string) {
 	for _, a := range addresses {
-		if _, isService := connectstring.ServiceName(a); isService || !strings.Contains(a, "://") { // parse explains a URL
+		if _, isService := resolver.ServiceName(a); isService || !strings.Contains(a, "://") { // parse explains a URL
 			a, _ = connectstring.Split(a)
 		}
 		if a != "" {
@@ -73,10 +74,11 @@ func withoutChroots(addresses []string) (hosts []string) {
 
 // localServers returns the cluster's servers on this machine. If c lists none, it looks among the other members.
 func (c *Cluster) localServers(ctx context.Context) []string {
-	if listed := onThisMachine(ctx, c.Servers); len(listed) > 0 {
+	servers := resolver.Targets(ctx, c.Servers)
+	if listed := onThisMachine(ctx, servers); len(listed) > 0 {
 		return listed
 	}
-	contact := c.firstAnswer(ctx, c.Servers, func(*remote.Self) bool { return true })
+	contact := c.firstAnswer(ctx, servers, func(*remote.Self) bool { return true })
 	if contact == nil {
 		return nil
 	}
@@ -134,6 +136,7 @@ func (c *Cluster) firstAnswer(ctx context.Context, servers []string, wanted func
 // LocalFirst returns the servers in the order in which to try a request that needs admin rights. The first is this
 // machine's server, if it belongs to their cluster.
 func (c *Cluster) LocalFirst(ctx context.Context, servers []string) []string {
+	servers = resolver.Targets(ctx, servers)
 	local := c.At(servers).localServers(ctx)
 	return append(local, without(servers, local)...)
 }
@@ -152,10 +155,11 @@ func (c *Cluster) HasInstalledServer(ctx context.Context) bool {
 }
 
 func (c *Cluster) includes(ctx context.Context, own ownServer) bool {
-	if own.isNamedBy(c.Servers) {
+	servers := resolver.Targets(ctx, c.Servers)
+	if own.isNamedBy(servers) {
 		return true
 	}
-	contact := c.firstAnswer(ctx, c.Servers, func(*remote.Self) bool { return true })
+	contact := c.firstAnswer(ctx, servers, func(*remote.Self) bool { return true })
 	installed := c.At([]string{own.address})
 	if own.tls == nil {
 		installed.Dialer = nil

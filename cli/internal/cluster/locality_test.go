@@ -36,10 +36,10 @@ func TestFindLocal(t *testing.T) {
 		"a list":                  {args: []string{elsewhere + "," + here}, want: here, chosen: true},
 		"several arguments":       {args: []string{elsewhere + "/app", here}, want: here, chosen: true},
 		"a variable":              {variable: elsewhere + "," + here + "," + here, want: here, chosen: true},
-		"a wildcard":              {variable: "0.0.0.0:2181", want: "0.0.0.0:2181", chosen: true},
+		"a wildcard":              {variable: elsewhere + ",0.0.0.0:2181", want: "0.0.0.0:2181", chosen: true},
 		"a lock":                  {lock: elsewhere + "," + here + "/locks", want: here, chosen: true},
-		"a job with two clusters": {variable: here, lock: elsewhere, want: here, chosen: true},
-		"a variable of another":   {variable: elsewhere, refusal: "no server of " + elsewhere},
+		"a job with two clusters": {variable: here, lock: elsewhere, want: here},
+		"a variable of another":   {variable: elsewhere, want: elsewhere},
 		"a lock of another":       {lock: elsewhere, refusal: "no server of " + elsewhere},
 		"two on this machine":     {server: here + ",127.0.0.1:2182", refusal: "zabkeeper status --local 127.0.0.1:2182"},
 	} {

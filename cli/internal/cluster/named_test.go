@@ -17,7 +17,7 @@ func TestUnreachableHostWithTheNameOfACluster(t *testing.T) {
 	for argument, isName := range map[string]bool{"prod": true, "prod/app": true, "prod:2181": false, "other": false} {
 		c, err := (&Flags{}).Find(argument)
 		require.NoError(t, err)
-		text := c.unreachable(map[string]string{c.Servers[0]: "no such host"}, nil).Error()
+		text := c.unreachable(c.Servers, map[string]string{c.Servers[0]: "no such host"}, nil).Error()
 		require.Equal(t, isName, strings.HasSuffix(text, "write -c prod"), text)
 	}
 }

@@ -19,7 +19,7 @@ func AsOperator(ctx context.Context, c *Cluster, servers []string) *Cluster {
 	if len(local) == 0 {
 		return named
 	}
-	operator := c.At(local)
+	operator, servers := c.At(local), named.Addresses()
 	if c.LogsIn() || !slices.Contains(servers, local[0]) {
 		operator.standbys = without(servers, local)
 	}

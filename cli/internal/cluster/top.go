@@ -20,7 +20,7 @@ import (
 // executed only once.
 func (c *Cluster) Top(ctx context.Context, r top.Request) (*top.Answer, error) {
 	r.Login = cmp.Or(c.topLogin(), r.Login)
-	server, err := c.topServer(ctx, r)
+	server, err := c.At(c.Addresses()).topServer(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (c *Cluster) topServer(ctx context.Context, r top.Request) (string, error) 
 			}
 		}
 	}
-	unreachable := c.unreachable(reasons, causes)
+	unreachable := c.unreachable(c.Servers, reasons, causes)
 	switch {
 	case unsupported && r.Op == top.OpTrace: // the one server that accepts this user may be too old
 		return "", console.Failed(errors.New(unreachable.describe("trace through")))

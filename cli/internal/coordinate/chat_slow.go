@@ -28,7 +28,7 @@ func (e *slowServerError) RetryTimeout() time.Duration { return e.delays.SafeSes
 func findSlowServer(ctx context.Context, c *cluster.Cluster) *slowServerError {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	for _, server := range c.Servers {
+	for _, server := range c.Addresses() {
 		answer, err := c.Asker().Word(ctx, server, "self")
 		var self diagnosis.Self
 		if err != nil || json.Unmarshal([]byte(answer), &self) != nil {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"strings"
 
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
@@ -28,7 +29,7 @@ func EmptyInAddress(address string) error {
 		return Empty("the address of the servers")
 	}
 	hosts, chroot := connectstring.Split(connectstring.Normalize(address))
-	if name, isService := connectstring.ServiceName(hosts); isService {
+	if name, isService := resolver.ServiceName(hosts); isService {
 		return EmptyInPath(name + chroot)
 	}
 	for server := range strings.SplitSeq(hosts, ",") {

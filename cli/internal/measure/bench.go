@@ -59,7 +59,7 @@ Exit status: 1 if servers refused or lost something, 3 if none could be reached.
 			if err != nil {
 				return err
 			}
-			o.Servers, o.Parent = c.Servers, c.Chroot
+			o.Servers, o.Parent = c.Addresses(), c.Chroot
 			o.Dial = c.Dialer
 			o.Auth = c.Auth()
 			o.Workload = load.Workload(workload)

@@ -88,7 +88,7 @@ func memberAddress(ctx context.Context, env *cluster.Environment, typed uint32) 
 	if err != nil {
 		return "", err
 	}
-	for _, address := range c.Servers {
+	for _, address := range c.Addresses() {
 		contact, err := c.Asker().Self(ctx, address)
 		if err != nil {
 			continue
@@ -114,9 +114,10 @@ func sendOperatorCommand(ctx context.Context, env *cluster.Environment, address,
 	if err != nil {
 		return err
 	}
-	server := c.Servers[0]
-	if len(c.Servers) > 1 {
-		server = c.LocalFirst(ctx, c.Servers)[0]
+	servers := c.Addresses()
+	server := servers[0]
+	if len(servers) > 1 {
+		server = c.LocalFirst(ctx, servers)[0]
 	}
 	answer, err := c.Operate(ctx, server, command)
 	if _, refused := errors.AsType[*top.RefusedError](err); refused {

@@ -102,7 +102,7 @@ func (f *quorumFlags) ensemble(ctx context.Context, old *cluster.Cluster) (*lear
 		return nil, console.Exit(console.StatusNoServers, fmt.Errorf("the old ensemble: %w", err))
 	}
 	defer remote.Close(zk)
-	observer, err := migration.FindLeaders(ctx, zk, old.Servers)
+	observer, err := migration.FindLeaders(ctx, zk, old.Addresses())
 	if err != nil {
 		return nil, console.Exit(console.StatusFailed, fmt.Errorf("%s: %w", old, err))
 	}

@@ -35,7 +35,7 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 		return err
 	case from.Chroot != "" || to.Chroot != "":
 		return errors.New("an import from a running server copies the whole tree; remove the path from the address, or use 'export'")
-	case slices.ContainsFunc(from.Servers, func(server string) bool { return slices.Contains(to.Servers, server) }):
+	case slices.ContainsFunc(from.Addresses(), func(server string) bool { return slices.Contains(to.Addresses(), server) }):
 		return errors.New("both addresses name the same server; name the old cluster first, and then the new one")
 	}
 	// The login of --auth is the new cluster's, and the old one must not learn its password.
@@ -57,7 +57,7 @@ func (im serverImport) run(c *cobra.Command, args []string) error {
 	} else if err != nil {
 		return console.Failed(fmt.Errorf("%s: %w", to, err))
 	}
-	limits := migration.AskLimits(c.Context(), to.Asker(), to.Servers)
+	limits := migration.AskLimits(c.Context(), to.Asker(), to.Addresses())
 	summary, err := im.transfer(old, copier)
 	warnings := old.Warnings(summary, limits)
 	printWarnings(im.env.Stderr, warnings) // even after a failure

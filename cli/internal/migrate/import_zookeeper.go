@@ -41,7 +41,7 @@ func importZooKeeper(ctx context.Context, env *cluster.Environment, from migrati
 	if _, err := copier.CheckEmpty(); err != nil {
 		return console.Exit(console.StatusFailed, err)
 	}
-	limits := migration.AskLimits(ctx, target.Asker(), target.Servers)
+	limits := migration.AskLimits(ctx, target.Asker(), target.Addresses())
 	warnings := slices.Concat(survey.Warnings, limits.Warnings(survey.Demands))
 	printWarnings(out, warnings)
 	if dryRun {

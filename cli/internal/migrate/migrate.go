@@ -84,7 +84,7 @@ line, with its path, data, version, time and session.`,
 				}
 			}
 			if hide {
-				copier.Forward = forward.entries(env, to, old.Servers)
+				copier.Forward = forward.entries(env, to, old.Addresses())
 			}
 			defer copier.Close()
 			endProgress := console.ShowProgress(env.Stderr, func() string { return copyProgress(observer, copier) })
@@ -177,10 +177,10 @@ After only 'zabkeeper follow', there is no such proof: confirm with --ensemble-s
 			}
 			copier := migration.NewCopier(context.WithoutCancel(ctx), cluster.DialOperator(to))
 			defer copier.Close()
-			copier.Forward = forward.entries(env, to, old.Servers)
+			copier.Forward = forward.entries(env, to, old.Addresses())
 			context.AfterFunc(ctx, cancel) // the second interrupt kills this process
 			env.SayTime("copying; clients stay on the old ensemble")
-			move := migration.Move{From: observer, To: copier, Addresses: to.Servers, Log: env.SayTime}
+			move := migration.Move{From: observer, To: copier, Addresses: to.Addresses(), Log: env.SayTime}
 			move.Show = func(c *migration.Copier) (done func()) {
 				return console.ShowProgress(env.Stderr, func() string { return copyProgress(observer, c) })
 			}
@@ -256,7 +256,7 @@ func dryRunMigration(ctx context.Context, env *cluster.Environment, observer *le
 		_, _ = fmt.Fprintf(env.Stderr, "\nwarning: %v; the switch will fail if the leader crashes at that moment", w)
 	}
 	_, _ = fmt.Fprintln(env.Stderr)
-	warnings := migration.AskLimits(ctx, to.Asker(), to.Servers).Warnings(rehearsal.Demands())
+	warnings := migration.AskLimits(ctx, to.Asker(), to.Addresses()).Warnings(rehearsal.Demands())
 	printWarnings(env.Stderr, warnings)
 	_, _ = fmt.Fprintf(env.Stderr, "%s migrate will copy everything, give clients %v to notice the new servers, and then "+
 		"switch in less than a second\n", dryRunVerdict(warnings), learner.ReadingTime)

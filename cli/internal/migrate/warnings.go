@@ -32,7 +32,7 @@ const (
 
 // warnOfCurator prints the consequence if the cluster hides its members' addresses.
 func warnOfCurator(ctx context.Context, c *cluster.Cluster, out io.Writer, consequence string) {
-	if migration.AskLimits(ctx, c.Asker(), c.Servers).HideAddresses() {
+	if migration.AskLimits(ctx, c.Asker(), c.Addresses()).HideAddresses() {
 		_, _ = fmt.Fprintf(out, "note: %s. To let it follow, set advertise_client_addresses = true on all zabkeeper servers, and restart them; "+
 			"in a zoo.cfg, add the client ports to the server lines instead\n", consequence)
 	}

@@ -273,7 +273,7 @@ func balancerOptions(ctx context.Context, env *cluster.Environment, f balanceFla
 		}
 		o.Follow = true
 		o.Dialer = c.Dialer
-		err = o.Discover(ctx, c.Servers)
+		err = o.Discover(ctx, c.Addresses())
 		return o, err
 	}
 	c, err := env.Cluster.FindTable(f.nodes, env.Stderr)

@@ -66,7 +66,7 @@ super user.`,
 // joinAddresses returns the servers' addresses for use on another machine. A loopback address would not work there, so
 // it is replaced if that server reports a better one.
 func joinAddresses(ctx context.Context, c *cluster.Cluster) (addresses []string) {
-	for _, address := range c.Servers {
+	for _, address := range c.Addresses() {
 		if isLoopback(address) {
 			if self, err := c.Asker().Self(ctx, address); err == nil {
 				address = addressFromOutside(self)

@@ -85,7 +85,7 @@ each server by its client address, or by the number that 'zabkeeper node list' s
 	addTimeoutFlag(format)
 	for _, c := range []*cobra.Command{add, replace, remove, list, format} {
 		f.output.AddTo(c)
-		c.PreRunE = func(c *cobra.Command, _ []string) error { return f.findCluster(c, env) }
+		c.PreRunE = func(*cobra.Command, []string) error { return f.findCluster(env) }
 	}
 	cmd.AddCommand(newInviteCommand(env), add, replace, remove, list, format)
 	return cmd
@@ -117,14 +117,14 @@ If the new server has the address of the lost one, you can name it by its number
 	}
 }
 
-func (f *memberFlags) findCluster(c *cobra.Command, env *cluster.Environment) error {
+func (f *memberFlags) findCluster(env *cluster.Environment) error {
 	target, err := env.Cluster.FindToOperate("")
 	if err != nil {
 		return err
 	}
 	f.members = &remote.Membership{
-		Servers: target.Servers,
-		Named:   c.Flag("server").Value.String() != "" || c.Flag("cluster").Value.String() != "",
+		Servers: target.Addresses(),
+		Named:   target.NamedByUser(),
 		Asker:   target.Asker(),
 		Dial: func(ctx context.Context, servers []string) (*client.Client, error) {
 			return cluster.AsOperator(ctx, target, servers).Dial(ctx, client.Options{Operator: true})

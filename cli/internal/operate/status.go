@@ -47,7 +47,8 @@ and why; and which one has a problem. With -o json or yaml, it prints the whole
 state after every change.
 
 --local asks only one server whether it serves clients: the one address that you give,
-or else the listed server that is on this machine. If none or several are, it refuses.
+also in $ZABKEEPER_SERVERS. Of several, or of those that lock, elect or watch has passed
+on, it asks the one on this machine. If none or several are, it refuses.
 This health check needs no shell. It warns of lag and of a stuck disk.
 
 --may-stop asks the leader whether writes would go on without one server. The leader
@@ -156,6 +157,9 @@ func (s *statusSource) asker() remote.Asker {
 // and the login for all later calls. As long as no server answers at all, each call tries both ways.
 func (s *statusSource) servers(ctx context.Context, named []diagnosis.Server) []diagnosis.Server {
 	asked := s.asker().Servers(ctx, named)
+	if !diagnosis.AnyAnswered(asked) {
+		asked = s.orNewTargets(ctx, asked)
+	}
 	if diagnosis.AnyAnswered(asked) || !s.mayBePlain {
 		return asked
 	}
@@ -325,7 +329,7 @@ func statusServers(env *cluster.Environment, args []string, nodes string) (serve
 		if err != nil {
 			return nil, nil, err
 		}
-		for _, a := range c.Servers {
+		for _, a := range c.Addresses() {
 			servers = append(servers, diagnosis.Server{Address: a})
 		}
 	}

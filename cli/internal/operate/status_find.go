@@ -32,6 +32,21 @@ func (s *statusSource) find(ctx context.Context, named []diagnosis.Server, table
 	return s.asker().WithMembers(ctx, servers, serversOf(table))
 }
 
+// orNewTargets returns the servers that have appeared in the SRV records since the silent ones were found, if one of them answers.
+func (s *statusSource) orNewTargets(ctx context.Context, silent []diagnosis.Server) []diagnosis.Server {
+	var added []diagnosis.Server
+	for _, address := range s.cluster.Addresses() {
+		isKnown := slices.ContainsFunc(silent, func(known diagnosis.Server) bool { return known.Address == address })
+		if !isKnown && !slices.Contains(s.cluster.Servers, address) {
+			added = append(added, diagnosis.Server{Address: address})
+		}
+	}
+	if added = s.asker().Servers(ctx, added); diagnosis.AnyAnswered(added) {
+		return added
+	}
+	return silent
+}
+
 // serversOf returns the servers of a node table, which have not been asked yet. The table may be nil.
 func serversOf(table *config.Table) (servers []diagnosis.Server) {
 	if table == nil {

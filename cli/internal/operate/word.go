@@ -46,8 +46,9 @@ if the setting four_letter_words, or 4lw.commands.whitelist in a zoo.cfg, does n
 			}
 			var failed []error
 			var withoutDigests []string
-			for _, server := range target.Servers {
-				if len(target.Servers) > 1 {
+			servers := target.Addresses()
+			for _, server := range servers {
+				if len(servers) > 1 {
 					_, _ = fmt.Fprintf(env.Stdout, "== %s\n", server)
 				}
 				answer, err := ask(c.Context(), target, server, word)

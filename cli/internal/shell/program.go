@@ -119,7 +119,7 @@ command line, 3 if no server could be reached.`,
 				return err
 			}
 			sh.flags.AcceptsRootChroot = sh.link.active
-			sh.emptyCluster, sh.emptyChroot = sh.flags.EmptyName(""), sh.flags.EmptyNameInPath("")
+			sh.emptyCluster, sh.emptyChroot = sh.flags.EmptyName(""), sh.flags.EmptyNameInPath("", true)
 			if address != "" || len(args) > 0 && args[0] == "" {
 				sh.noteAddress(address)
 			}
@@ -232,7 +232,7 @@ func topLevelCommand(sh *shell, c *command) *cobra.Command {
 			if sh.cluster, err = sh.flags.Find(""); err != nil {
 				return err
 			}
-			sh.emptyChroot = sh.flags.EmptyNameInPath("")
+			sh.emptyChroot = sh.flags.EmptyNameInPath("", true)
 			sh.handleTimeout(cmd)
 			sh.mode, sh.bare = oneCommand, true
 			return sh.runSingleCommand(cmd.Context(), c, in, sh.checkTarget(c, in))

@@ -47,7 +47,7 @@ func (sh *shell) checkFlags(c *command, in *input, words []string) error {
 
 // noteAddress remembers whether the address that the user has given may come from an unset variable.
 func (sh *shell) noteAddress(address string) {
-	sh.emptyChroot = sh.flags.EmptyNameInPath(address)
+	sh.emptyChroot = sh.flags.EmptyNameInPath(address, true)
 	if address == "" {
 		sh.emptyCluster = flagcheck.EmptyInAddress(address)
 	} else {

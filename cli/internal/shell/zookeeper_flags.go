@@ -10,6 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
@@ -90,7 +91,7 @@ func detachValue(word string) []string {
 // serverFlags returns the flags for the link's -server. It rewrites the addresses that only Java understands.
 func serverFlags(connectString string) (flags []string) {
 	hosts, _ := connectstring.Split(connectString)
-	if _, isService := connectstring.ServiceName(hosts); isService {
+	if _, isService := resolver.ServiceName(hosts); isService {
 		return []string{"--server", connectString}
 	}
 	addresses := strings.Split(hosts, ",")

@@ -42,6 +42,13 @@ func (r *resolver) dial(ctx context.Context, dial dialer, network, address strin
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+	if service, isService := ServiceName(address); isService { // Targets has found no records
+		targets, err := r.services.get(ctx, service, refreshWaitMax)
+		if err != nil {
+			return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+		}
+		address = targets[0]
+	}
 	name, port, err := net.SplitHostPort(address)
 	if _, parseErr := netip.ParseAddr(name); err != nil || name == "" || parseErr == nil || network != "tcp" {
 		return dial(ctx, network, address)

@@ -17,6 +17,7 @@ import (
 
 type resolver struct {
 	cache[netip.Addr]
+	services cache[string] // the targets of SRV records
 
 	// For HasName:
 	names     cache[string]
@@ -26,6 +27,7 @@ type resolver struct {
 
 var defaultResolver = &resolver{
 	lookUp: lookUpAddresses, complete: familyLookup(lookUpFamily).complete,
+	services:  cache[string]{lookUp: LookupService},
 	names:     cache[string]{lookUp: withEmptyAnswers(lookUpNames)},
 	confirmed: cache[netip.Addr]{lookUp: withEmptyAnswers(lookUpAddresses), complete: familyLookup(lookUpFamily).complete},
 }
@@ -71,6 +73,9 @@ func LookupHost(ctx context.Context, host string) (addresses []string, err error
 func Await(ctx context.Context, addresses ...string) {
 	var all sync.WaitGroup
 	for _, a := range addresses {
+		if _, isService := ServiceName(a); isService {
+			continue
+		}
 		if name, _, err := net.SplitHostPort(a); err == nil && name != "" && !defaultResolver.tried(name) {
 			all.Go(func() { _, _ = Lookup(ctx, name) }) // Dial reports the error
 		}

@@ -1,5 +1,5 @@
 // Package connectstring deals with the ways in which people miswrite HOST:PORT,HOST:PORT/CHROOT. Commands and Go programs
-// share it, so that they treat the same text alike. It imports only the standard library, because package client uses it.
+// share it, so that they treat the same text alike.
 package connectstring
 
 import (
@@ -10,17 +10,13 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 )
-
-// servicePrefix begins a connect string whose servers are the targets of a name's SRV records, as in ZooKeeper 3.10.
-const servicePrefix = "dns-srv://"
-
-// ServiceName returns the name in hosts of the form dns-srv://NAME.
-func ServiceName(hosts string) (name string, ok bool) { return strings.CutPrefix(hosts, servicePrefix) }
 
 // Split separates the hosts from the chroot, which begins with its slash, or is empty.
 func Split(s string) (hosts, chroot string) {
-	rest, _ := ServiceName(s)
+	rest, _ := resolver.ServiceName(s)
 	if slash := strings.IndexByte(rest, '/'); slash >= 0 {
 		chroot = rest[slash:]
 	}

@@ -1,13 +1,10 @@
 package envvars
 
 import (
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/zabkeeper/zabkeeper/internal/settings/connectstring"
 )
 
 // jobVariable holds a Job.
@@ -22,8 +19,6 @@ type Job struct {
 	// UsersServers is the $ZABKEEPER_SERVERS that the user had set, and that the job keeps. If it is empty, the job has
 	// got Servers and Chroot in that variable.
 	UsersServers string
-	// Conflicts is set if UsersServers has another chroot, or none of the Servers.
-	Conflicts bool
 
 	Name          string // of an entry in clusters.toml
 	TLS           bool
@@ -32,32 +27,24 @@ type Job struct {
 
 func (j Job) address() string { return strings.Join(j.Servers, ",") + j.Chroot }
 
-// HasAnyOf reports whether one of the addresses is among the job's servers.
-func (j Job) HasAnyOf(servers []string) bool {
+// hasAnyOf reports whether one of the addresses is among the job's servers.
+func (j Job) hasAnyOf(servers []string) bool {
 	return slices.ContainsFunc(servers, func(a string) bool {
 		return slices.ContainsFunc(j.Servers, func(b string) bool { return strings.EqualFold(a, b) })
 	})
 }
 
-// isFoundBy reports whether the servers are the user's dns-srv://NAME, whose records had one of the job's servers.
-func (j Job) isFoundBy(servers []string) bool {
-	hosts, _ := connectstring.Split(connectstring.Normalize(j.UsersServers))
-	_, isService := connectstring.ServiceName(hosts)
-	return isService && !j.Conflicts && slices.Contains(servers, hosts)
-}
-
 // Variables returns the entries that the job's environment needs.
 func (j Job) Variables() []string {
 	fields := url.Values{
-		"servers":   {strings.Join(j.Servers, ",")},
-		"chroot":    {j.Chroot},
-		"user":      {j.UsersServers},
-		"conflicts": {strconv.FormatBool(j.Conflicts)},
-		"name":      {j.Name},
-		"tls":       {strconv.FormatBool(j.TLS)},
-		"ca":        {j.CA},
-		"cert":      {j.Cert},
-		"key":       {j.Key},
+		"servers": {strings.Join(j.Servers, ",")},
+		"chroot":  {j.Chroot},
+		"user":    {j.UsersServers},
+		"name":    {j.Name},
+		"tls":     {strconv.FormatBool(j.TLS)},
+		"ca":      {j.CA},
+		"cert":    {j.Cert},
+		"key":     {j.Key},
 	}
 	variables := []string{jobVariable + "=" + fields.Encode()}
 	if j.UsersServers == "" {
@@ -76,7 +63,6 @@ func currentJob() Job {
 		Servers:      strings.Split(fields.Get("servers"), ","),
 		Chroot:       fields.Get("chroot"),
 		UsersServers: fields.Get("user"),
-		Conflicts:    fields.Get("conflicts") == "true",
 		Name:         fields.Get("name"),
 		TLS:          fields.Get("tls") == "true",
 		CA:           fields.Get("ca"),
@@ -87,7 +73,7 @@ func currentJob() Job {
 
 // JobAt returns the Job of this process if it has one of these servers, and otherwise the zero value.
 func JobAt(servers []string) Job {
-	if job := currentJob(); job.HasAnyOf(servers) || job.isFoundBy(servers) {
+	if job := currentJob(); job.hasAnyOf(servers) {
 		return job
 	}
 	return Job{}
@@ -97,26 +83,4 @@ func JobAt(servers []string) Job {
 func ServersArePassedOn() bool {
 	job := currentJob()
 	return job.Servers != nil && job.UsersServers == "" && get(serversVariable) == job.address()
-}
-
-// JobConflict returns an error if this process is part of a job for which two clusters were named, and the job has not
-// chosen one by changing $ZABKEEPER_SERVERS.
-func JobConflict() error {
-	job := currentJob()
-	if !job.Conflicts || get(serversVariable) != job.UsersServers {
-		return nil
-	}
-	return &ConflictError{Variable: job.UsersServers, Starter: job.address()}
-}
-
-// ConflictError has the two connect strings between which a job must choose.
-type ConflictError struct {
-	Variable string
-	Starter  string // of the lock, elect or watch that has started the job
-}
-
-// Error names both clusters.
-func (e *ConflictError) Error() string {
-	return fmt.Sprintf("this job has two clusters: $%s is %s, but the lock, elect or watch that runs it uses %s; "+
-		"to choose the first for the whole job, unset $%s there", serversVariable, e.Variable, e.Starter, jobVariable)
 }

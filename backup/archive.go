@@ -18,20 +18,16 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-const (
-	// segmentBytes is the size of an archive's log files. It is small, because an archive in a store frees local disk
-	// space only one whole segment at a time.
-	segmentBytes = 4 << 20
-	// readBytes is how much Follow reads from a server's log at a time.
-	readBytes = 1 << 20
-)
+// segmentBytes is the size of an archive's log files. It is small, because an archive in a store frees local disk space only one
+// whole segment at a time.
+const segmentBytes = 4 << 20
 
 // Server is the source from which an archive reads the cluster's transactions.
 type Server interface {
-	// Applied returns the last committed transaction.
+	// Applied returns the last transaction that is known to be committed.
 	Applied() zxid.Zxid
-	// ReadLog returns the encoded records that follow the given position.
-	ReadLog(after wal.Position, maxBytes int) ([]byte, error)
+	// ReadLog returns some of the encoded records that follow the given position; none while no server sends them.
+	ReadLog(after wal.Position) ([]byte, error)
 }
 
 // Archive is a continuous backup: a snapshot to which later transactions are added.
@@ -147,7 +143,7 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 		if a.sender != nil && a.log.Bytes() >= waitingMax {
 			return ErrFull
 		}
-		raw, err := from.ReadLog(wal.Position{Zxid: a.log.LastZxid(), Chain: a.log.LastChainHash()}, readBytes)
+		raw, err := from.ReadLog(wal.Position{Zxid: a.log.LastZxid(), Chain: a.log.LastChainHash()})
 		if err != nil {
 			return err
 		}
@@ -159,7 +155,7 @@ func (a *Archive) follow(from Server, waitingMax int64) error {
 			n++
 		}
 		if n == 0 {
-			break // the server has applied more transactions, but its own disk does not have them yet
+			break // no server sends them now
 		}
 		if err := a.append(a.records[:n]); err != nil {
 			return err

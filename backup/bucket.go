@@ -125,13 +125,17 @@ func (b *bucket) put(ctx context.Context, forever bool, key string, content []by
 	return b.upload(ctx, forever, key, bytes.NewReader(content), int64(len(content)))
 }
 
+// putOptions asks for an MD5 checksum, which buckets with an object lock require. It disables SHA-256, because storeTransport may have
+// to sign the request again, and cannot do that for signed chunks.
+func putOptions() minio.PutObjectOptions {
+	return minio.PutObjectOptions{PartSize: pieceBytes, SendContentMd5: true, DisableContentSha256: true}
+}
+
 // upload stores an object. After a failure, it first checks whether the object exists, because only the response may
 // have been lost, and a store refuses to complete a multipart upload twice. If the object is missing, the upload begins
 // again.
 func (b *bucket) upload(ctx context.Context, forever bool, key string, content io.ReaderAt, size int64) error {
-	// Use an MD5 checksum, which buckets with an object lock require. Disable SHA-256, because storeTransport may have
-	// to sign the request again, and cannot do that for signed chunks.
-	options := minio.PutObjectOptions{PartSize: pieceBytes, SendContentMd5: true, DisableContentSha256: true}
+	options := putOptions()
 	tried := false
 	return b.retry(ctx, forever, fmt.Sprintf("store %s in bucket %s", b.prefix+key, b.name), func(ctx context.Context) error {
 		if tried {

@@ -40,7 +40,7 @@ func Open(address string, report func(text string)) (*Folder, error) {
 	}
 	f := &Folder{address: strings.TrimRight(address, "/"), bucket: b}
 	f.dir, f.remove, err = reserve(os.TempDir(), temporaryPrefix)
-	return f, err
+	return f, f.explainFullTemporary(err)
 }
 
 // Close removes temporary files.
@@ -149,7 +149,7 @@ func (f *Folder) Add(ctx context.Context, state Loaded) (Kept, error) {
 }
 
 // confirm checks that a backup which the store has accepted appears in the store's listing. It retries for a while,
-// because some stores list new objects late. It needs no further permission, because Folder.write makes the same
+// because some stores list new objects late. It needs no further permission, because bucket.claim makes the same
 // request to choose the backup's name.
 func (f *Folder) confirm(ctx context.Context, backup Kept) error {
 	policy := &f.bucket.retryPolicy
@@ -209,9 +209,9 @@ func (f *Folder) write(ctx context.Context, state Loaded, continuous bool) (Kept
 		backup.name = made.Format(nameLayout)
 		backup.Address = f.address + "/" + backup.name
 		if f.bucket != nil {
-			if taken, err := f.bucket.list(ctx, backup.name+"/"); err != nil {
+			if isOurs, err := f.bucket.claim(ctx, backup.name); err != nil {
 				return backup, err
-			} else if len(taken) > 0 {
+			} else if !isOurs {
 				continue
 			}
 		}

@@ -61,7 +61,7 @@ func (h *history) state(n int) Loaded {
 
 func (h *history) Applied() zxid.Zxid { return h.records[h.applied-1].Zxid }
 
-func (h *history) ReadLog(after wal.Position, _ int) (raw []byte, err error) {
+func (h *history) ReadLog(after wal.Position) (raw []byte, err error) {
 	for _, r := range h.records {
 		if r.Zxid > after.Zxid {
 			raw = append(raw, r.Raw...)
@@ -98,7 +98,7 @@ func TestFolder(t *testing.T) {
 	t.Run("store", func(t *testing.T) {
 		s := storetest.Start(t)
 		testFolder(t, "s3://bucket/some/prefix")
-		if s.Puts > 17 || len(s.Replaced) > 0 { // three snapshots with their time and proof files, and the logs and flag files of two
+		if s.Puts > 20 || len(s.Replaced) > 0 { // three snapshots with their claim, time and proof files, and the logs and flag files of two
 			t.Errorf("the store has received %d files, and %v again", s.Puts, s.Replaced)
 		}
 	})

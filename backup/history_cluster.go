@@ -38,6 +38,7 @@ func AskHistory(ctx context.Context, cluster remote.Cluster, filter *HistoryFilt
 		switch {
 		case attempt == 1:
 			report(describeReach(filter.Since, has.Snapshots[len(has.Snapshots)-1], reaches))
+			reportUnasked(has, report)
 		case start.Zxid > replay.last && !start.At.Before(filter.Since):
 			report(fmt.Sprintf("warning: transactions are missing, because the servers have removed them meanwhile; the history goes on %s",
 				describeStart(start.Zxid, start.At)))

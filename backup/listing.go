@@ -26,6 +26,7 @@ const (
 	continuousFile = "continuous" // transactions are added to the backup
 	closedFile     = "closed"     // no more are added
 	unrelatedFile  = "stranger"   // its cluster did not continue the folder's other backups; see Folder.Admit
+	claimFile      = "claim"      // a job has taken its name in a store; see bucket.claim
 )
 
 // Kept is an entry in the list of a folder's backups. It describes one stored backup, without its contents.
@@ -46,6 +47,7 @@ type Kept struct {
 	continuous bool // it has a continuousFile, or a log
 	closed     bool // it has a closedFile
 	unrelated  bool // it has an unrelatedFile
+	onlyClaim  bool // it has a claimFile, and nothing else
 	relatives
 }
 
@@ -104,6 +106,8 @@ func newestFirst(a, b Kept) int {
 func (f *Folder) describe(ctx context.Context, name string, files map[string]object) (Kept, error) {
 	backup := Kept{Address: f.address + "/" + name, name: name}
 	backup.Made, _ = time.Parse(nameLayout, name) // the caller has checked it
+	_, isClaimed := files[path.Join(snapshotDir, claimFile)]
+	backup.onlyClaim = isClaimed && len(files) == 1
 	var proofs []proofFile
 	for file, o := range files {
 		backup.Bytes += o.bytes

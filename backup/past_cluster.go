@@ -8,6 +8,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/backup/pull"
 	"github.com/zabkeeper/zabkeeper/client/remote"
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/storage/wal"
 	"github.com/zabkeeper/zabkeeper/zab/record"
@@ -20,6 +21,13 @@ func openPast(ctx context.Context, cluster remote.Cluster, advice string) (*pull
 		err = fmt.Errorf("%w; %s", err, advice)
 	}
 	return r, err
+}
+
+// reportUnasked says if servers were left out whose logs may reach back further.
+func reportUnasked(has pull.Holdings, report func(string)) {
+	if has.Unasked > 0 {
+		report(fmt.Sprintf("%s could not be asked, and may have an older log", wording.Plural(has.Unasked, "server")))
+	}
 }
 
 // pastOf returns the past that begins with one of the snapshots of a server.
@@ -41,7 +49,7 @@ func pastOf(ctx context.Context, r *pull.Reader, has pull.Holdings, s pull.Snaps
 }
 
 // pastsOf yields the pasts of one server, the shortest first, and then those of the server that reaches back farthest.
-func pastsOf(ctx context.Context, r *pull.Reader) func(yield func(past, error) bool) {
+func pastsOf(ctx context.Context, r *pull.Reader, report func(string)) func(yield func(past, error) bool) {
 	farthest := func(ctx context.Context) (pull.Holdings, error) { return r.HoldingsSince(ctx, time.Time{}) }
 	return func(yield func(past, error) bool) {
 		for _, ask := range []func(context.Context) (pull.Holdings, error){r.Holdings, farthest} {
@@ -50,6 +58,7 @@ func pastsOf(ctx context.Context, r *pull.Reader) func(yield func(past, error) b
 				yield(past{}, err)
 				return
 			}
+			reportUnasked(has, report)
 			for _, s := range has.Snapshots {
 				if !yield(pastOf(ctx, r, has, s), nil) {
 					return

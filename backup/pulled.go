@@ -14,7 +14,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// pulled is the Source that reads through the client port. It keeps no files.
+// pulled is the Source that reads through the client port.
 type pulled struct {
 	reader  *pull.Reader
 	head    atomic.Pointer[wal.Position] // the latest record that is known to be committed
@@ -44,24 +44,10 @@ func errUnconfirmed(cause error) error {
 	return fmt.Errorf("no quorum has confirmed that the backup is current: %w", cause)
 }
 
-// Load implements Source. Applied then includes the state, so that the previous archive can reach it, and leaves no gap.
+// Load implements Source.
 func (p *pulled) Load(ctx context.Context) (Loaded, error) {
-	state, err := p.newest(ctx)
-	if err == nil {
-		_, err = p.AwaitCaughtUp(ctx)
-	}
-	return state, err
-}
-
-func (p *pulled) newest(ctx context.Context) (Loaded, error) {
 	newest, err := p.reader.Newest(ctx)
 	return Loaded{State: newest.State, At: newest.At, Confirmed: newest.Confirmed}, err
-}
-
-// LoadAndClose implements Source.
-func (p *pulled) LoadAndClose(ctx context.Context) (Loaded, error) {
-	state, err := p.newest(ctx)
-	return state, errors.Join(err, p.Close())
 }
 
 // Applied implements Server.
@@ -69,7 +55,7 @@ func (p *pulled) Applied() zxid.Zxid { return p.head.Load().Zxid }
 
 // ReadLog implements Server. It does not report an outage, because the archive can continue after one, and the missing
 // confirmations show it.
-func (p *pulled) ReadLog(after wal.Position, _ int) ([]byte, error) {
+func (p *pulled) ReadLog(after wal.Position) ([]byte, error) {
 	if raw := p.tail.Read(after); raw != nil {
 		return raw, nil
 	}
@@ -141,8 +127,8 @@ func (p *pulled) WhyCannotCatchUp(context.Context) error {
 	return nil
 }
 
-// Members implements Source.
-func (p *pulled) Members() *pull.Members { return p.reader.Members() }
+// Reachable implements Source.
+func (p *pulled) Reachable(ctx context.Context) []string { return p.reader.Reachable(ctx) }
 
 // Done implements Source.
 func (p *pulled) Done() <-chan struct{} { return p.alive.Done() }

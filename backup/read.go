@@ -134,7 +134,7 @@ func (f *Folder) fetch(ctx context.Context, name string) (string, error) {
 	if f.bucket == nil {
 		return dir, nil
 	}
-	return dir, f.bucket.fetch(ctx, name, f.dir)
+	return dir, f.explainFullTemporary(f.bucket.fetch(ctx, name, f.dir))
 }
 
 // read is Read for a folder with these backups, the newest first.

@@ -91,8 +91,8 @@ func (f *Folder) pruneAfter(ctx context.Context, made Kept, keep int) (deleted [
 		}
 		deleted = append(deleted, old)
 	}
-	for _, old := range ofCluster(leftovers, made.cluster) {
-		if now.Sub(old.lastWritten) < uploadTimeMax {
+	for _, old := range leftovers {
+		if old.cluster != made.cluster && !old.onlyClaim || now.Sub(old.lastWritten) < uploadTimeMax {
 			continue
 		}
 		if err := r.remove(ctx, old); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/internal/system/loglimit"
 	"github.com/zabkeeper/zabkeeper/internal/wait"
+	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
 // retryPolicy says how failures of a store are handled.
@@ -98,7 +99,7 @@ func (b *bucket) retry(ctx context.Context, forever bool, what string, request f
 			refused = !mayPass || !deniesAccess(err)
 		}
 		switch {
-		case ctx.Err() != nil:
+		case ctx.Err() != nil, vfs.IsDiskFull(err): // a full disk on this machine is no outage of the store
 			return err
 		case !refused:
 			refusedSince = time.Now()

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,11 +12,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/internal/testkit/storetest"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
@@ -201,7 +204,7 @@ func TestNoRightToDelete(t *testing.T) {
 	if deleted, err := folder.pruneAfter(t.Context(), newest, 2); err != nil || len(deleted) != 3 {
 		t.Errorf("deleted %v, %v; want 3 backups", deleted, err)
 	}
-	if list, err := folder.List(t.Context()); err != nil || len(list) != 2 || len(store.Objects) != 6 {
+	if list, err := folder.List(t.Context()); err != nil || len(list) != 2 || len(store.Objects) != 8 {
 		t.Errorf("%v are left, %v", slices.Sorted(maps.Keys(store.Objects)), err)
 	}
 }
@@ -369,4 +372,16 @@ func TestSharedBucket(t *testing.T) {
 	closed = kept.name
 	_, err = folder.List(t.Context())
 	require.ErrorContains(t, err, "list "+folder.bucket.prefix+kept.name+"/ in bucket "+folder.bucket.name)
+}
+
+func TestFullTemporaryDirectoryIsNoOutage(t *testing.T) {
+	storetest.Start(t)
+	f, _ := openStore(t, quickRetries)
+	attempts := 0
+	err := f.explainFullTemporary(f.bucket.retry(t.Context(), false, "read", func(context.Context) error {
+		attempts++
+		return &os.PathError{Op: "write", Path: f.dir, Err: syscall.ENOSPC}
+	}))
+	require.Equal(t, 1, attempts)
+	require.Contains(t, wording.Explain(err), "$TMPDIR")
 }

@@ -79,7 +79,7 @@ func (u *Undo) searchCluster(ctx context.Context, to Target) (*search, error) {
 		return nil, err
 	}
 	defer r.Close()
-	return u.search(pastsOf(ctx, r))
+	return u.search(pastsOf(ctx, r, u.Report))
 }
 
 func (u *Undo) searchFiles(ctx context.Context, to Target) (*search, error) {

@@ -5,12 +5,16 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/balancer/internal/routes"
 	"github.com/zabkeeper/zabkeeper/internal/sidecar/steering"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // choose returns the server for a new connection, or nil if there is none. It skips the servers in the map 'failed'.
 // The connection counts toward the server's load as soon as the server is chosen, so that clients that connect at the
 // same time are spread over the servers. The caller holds b.mu.
-func (b *Balancer) choose(session int64, failed map[*backend]bool) *backend {
+//
+// An operator's command gets a server at random. 'history' connects again to find the one with the oldest log, and would otherwise
+// always meet the server that has started last.
+func (b *Balancer) choose(request wire.ConnectRequest, failed map[*backend]bool) *backend {
 	usable := slices.DeleteFunc(slices.Clone(b.backends), func(s *backend) bool { return !s.healthy || s.draining || failed[s] })
 	if slices.ContainsFunc(usable, func(s *backend) bool { return !s.overdue }) {
 		usable = slices.DeleteFunc(usable, func(s *backend) bool { return s.overdue })
@@ -19,9 +23,12 @@ func (b *Balancer) choose(session int64, failed map[*backend]bool) *backend {
 	b.random.Shuffle(len(usable), func(i, j int) { usable[i], usable[j] = usable[j], usable[i] })
 	servers := make([]routes.Server, len(usable))
 	for i, s := range usable {
-		servers[i] = routes.Server{ID: s.id, Serving: true, Connections: s.load()}
+		servers[i] = routes.Server{ID: s.id, Serving: true}
+		if !request.Operator {
+			servers[i].Connections = s.load()
+		}
 	}
-	i := b.sessions.Choose(session, servers)
+	i := b.sessions.Choose(request.SessionID, servers)
 	if i < 0 {
 		return nil
 	}

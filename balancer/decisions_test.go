@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client/clienttest"
+	"github.com/zabkeeper/zabkeeper/wire"
 )
 
 // newIdleBalancer returns a balancer without goroutines: it only does what the test calls.
@@ -193,7 +194,22 @@ func TestSimultaneousClientsAreSpread(t *testing.T) {
 	for _, s := range b.backends {
 		s.healthy = true
 	}
-	if one, two := b.choose(0, nil), b.choose(0, nil); one == two {
+	if one, two := b.choose(wire.ConnectRequest{}, nil), b.choose(wire.ConnectRequest{}, nil); one == two {
 		t.Errorf("both clients go to server %d", one.id)
 	}
+}
+
+func TestCommandsAlsoReachBusyServers(t *testing.T) {
+	b := newIdleBalancer(Server{ID: 1}, Server{ID: 2})
+	for _, s := range b.backends {
+		s.healthy = true
+	}
+	busy := b.backends[0]
+	busy.dialing = 1000
+	for range 100 {
+		if b.choose(wire.ConnectRequest{Operator: true}, nil) == busy {
+			return
+		}
+	}
+	t.Error("all commands go to the idle server")
 }

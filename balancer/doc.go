@@ -1,7 +1,7 @@
 // Package balancer is a TCP load balancer for client connections in front of a cluster.
 //
 // It starts to serve once the expected number of servers is up. It sends a new client
-// to the healthy server with the fewest connections through this balancer. A client that
+// to the healthy server with the fewest connections through this balancer, and an operator's command to any of them. A client that
 // reconnects goes to the server that its session was on, if that server is healthy and
 // not drained. After the handshake the balancer only copies bytes.
 //

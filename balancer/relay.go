@@ -245,7 +245,7 @@ func (b *Balancer) connect(nc net.Conn, h hello, tried map[*backend]bool) (*rela
 		r := &relay{client: nc, timeoutMs: cmp.Or(int64(h.request.TimeoutMs), b.o.HandshakeTimeout.Milliseconds())}
 		r.lastActive.Store(time.Now().UnixNano())
 		b.mu.Lock()
-		s := b.choose(h.request.SessionID, tried)
+		s := b.choose(h.request, tried)
 		if s == nil {
 			b.mu.Unlock()
 			return nil, nil

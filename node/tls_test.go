@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -357,4 +358,28 @@ func TestOtherMachinesNeedTLS(t *testing.T) {
 		_, err := n.AdmitWebClient(r)
 		require.ErrorIs(t, err, want, from)
 	}
+}
+
+func TestServersKeysAtAPlainPortGiveOnlyEncryption(t *testing.T) {
+	t.Parallel()
+	certs := newCertManager(t, nil)
+	n := newCluster(t, 1, func(o *Options) {
+		o.PeerKeys, o.DialPeer = certs.Server(), certs.Dial
+		o.Auth = auth.Options{X509: true, X509Super: "CN=all"}
+		o.Operators = []netip.Prefix{}
+	}).nodes[0]
+	address := n.ClientAddr().String()
+	for _, dial := range []client.Dialer{nil, certs.Dial} {
+		session := processes.Connect(t, client.Options{Servers: []string{address}, Dialer: dial, Operator: true})
+		ids, err := session.WhoAmI(t.Context())
+		require.NoError(t, err)
+		require.Len(t, ids, 1)
+		require.Equal(t, "ip", ids[0].Scheme)
+		_, err = session.Copy(t.Context(), &wire.CopyRequest{})
+		require.ErrorIs(t, err, client.ErrNoAuth)
+	}
+
+	anonymous := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the server's check is under test
+	_, err := client.Ask(t.Context(), anonymous.DialContext, address, "ruok")
+	require.Error(t, err)
 }

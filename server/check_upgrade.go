@@ -36,14 +36,40 @@ func (p *Plan) addUpgradeProblems(warnings config.Problems, err error) (config.P
 // the server down.
 func (p *Plan) checkUpgrade() (mistakes, warnings config.Problems) {
 	version, minor, isEarlier := lastUsedByOlderRelease(p.Config.Data)
-	if !isEarlier || minor == lastMinor || len(p.Table.Rows) < 2 {
+	if !isEarlier {
 		return nil, nil
+	}
+	warnings = p.jobsThatNeedAStep(version)
+	if minor == lastMinor || len(p.Table.Rows) < 2 {
+		return nil, warnings
 	}
 	tooOld := config.Problem{What: fmt.Sprintf("servers of %s and of this version cannot run in one cluster", version),
 		Fix: fmt.Sprintf("upgrade to 0.%d.0 first, or stop all servers before you start a new one", lastMinor)}
 	if runs := (vfs.OS{}).IsLocked(filepath.Join(p.Config.Data, "lock")); !runs {
-		return nil, config.Problems{tooOld}
+		return nil, append(warnings, tooOld)
 	}
 	stillRuns := config.Problem{Value: p.Config.Data, What: "zabkeeper " + version + " still runs here", Fix: "do not restart it until you have settled the following"}
-	return config.Problems{stillRuns, tooOld}, nil
+	return config.Problems{stillRuns, tooOld}, warnings
+}
+
+// jobsThatNeedAStep names the settings with which 'backup create' of an earlier release may have joined as a follower. After the
+// upgrade, such a job would go on running, and archive nothing.
+func (p *Plan) jobsThatNeedAStep(version string) (all config.Problems) {
+	warn := func(setting, job, fix string) {
+		all = append(all, config.Problem{Value: setting, Fix: fix,
+			What: fmt.Sprintf("after the upgrade, a backup job of zabkeeper %s archives nothing if it %s", version, job)})
+	}
+	servers, clients := &p.Config.ServerTLS, &p.Config.TLS
+	if p.Config.JoinWithoutToken {
+		warn("join_without_token", "has no login", "first give such a job a login in backup_users")
+	}
+	switch hasTLS := clients.Enabled() && (clients.Required || clients.Unified || clients.RequiredRemotely); {
+	case !servers.Enabled:
+	case !hasTLS:
+		warn("server_tls", "uses a client port without TLS", "upgrade one server that does not lead, start the new job with its address, "+
+			"and stop the old job after the new one's first backup; then upgrade the others, the leader last")
+	case servers.SecretFile != "" || servers.Trusted != clients.Trusted:
+		warn("server_tls", "has only the keys between the servers", "first replace such a job's --tls by --config with a server's settings")
+	}
+	return all
 }

@@ -15,7 +15,6 @@
 //
 // The packages below it have one job each:
 //
-//	follower              a temporary server without a vote, inside a command such as a backup
 //	launch                the ways of zkServer.sh and of ZooKeeper's container images to a zoo.cfg and Java's options
 //	page                  the web page
 //	internal/join         a new server's place in a running cluster, and the tokens for it

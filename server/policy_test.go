@@ -96,7 +96,7 @@ func TestRulesWarnOfOpenJoins(t *testing.T) {
 		writeSettings(t, dir, "access_file = 'access.toml'", "['/a']")
 		var log bytes.Buffer
 		newReloader(newProcess(p), zerolog.New(&log)).reload()
-		if strings.Contains(log.String(), "backup of all znodes") != want {
+		if strings.Contains(log.String(), "copy all znodes") != want {
 			t.Errorf("started with %q, and logged %s", started, &log)
 		}
 	}

@@ -3,8 +3,8 @@ package wire
 // SchemeBackup is the scheme of an auth request that proves a backup's token, which lets the connection send OpCopy.
 const SchemeBackup = "backup"
 
-// CopyBytesMax limits CopyRequest.Bytes.
-const CopyBytesMax = 1 << 20
+// CopyBytesMax limits CopyRequest.Bytes. A server may send less.
+const CopyBytesMax = 16 << 20
 
 // CopyPart says what an OpCopy asks for.
 type CopyPart int32
@@ -56,6 +56,8 @@ type CopyResponse struct {
 	Snapshots []SnapshotEntry // all for CopyList, the newest first; one without a time for CopySnapshot
 	// Data are bytes of the snapshot, or records in a block of S2. There are no records while the server's disk is behind.
 	Data []byte
+	// Server is the number of the server that answers, which an address does not tell. Servers of 0.18.0 omit it, and it is then 0.
+	Server uint32
 }
 
 // Append appends the record.
@@ -65,7 +67,7 @@ func (m *CopyResponse) Append(dst []byte) []byte {
 	for _, s := range m.Snapshots {
 		dst = AppendLong(AppendLong(AppendLong(dst, s.Zxid), s.Bytes), s.TimeMs)
 	}
-	return AppendBuffer(dst, m.Data)
+	return AppendInt(AppendBuffer(dst, m.Data), int32(m.Server))
 }
 
 // Decode reads the record.
@@ -75,4 +77,7 @@ func (m *CopyResponse) Decode(r *Reader) {
 		m.Snapshots = append(m.Snapshots, SnapshotEntry{Zxid: r.Long(), Bytes: r.Long(), TimeMs: r.Long()})
 	}
 	m.Data = r.Buffer()
+	if len(r.rest) > 0 {
+		m.Server = uint32(r.Int())
+	}
 }

@@ -30,10 +30,13 @@ type connection struct {
 	address atomic.Pointer[string]
 	alive   context.Context
 	end     context.CancelFunc
+
+	server atomic.Uint32 // the number of its server; 0 until a reply has told it
+	pieces pieceSize
 }
 
 // connect starts a session at an address, or lets the cluster choose one if that is "". The token may be nil.
-func connect(ctx context.Context, members *Members, address string, token *replica.Token) (*connection, error) {
+func connect(ctx context.Context, members *memberList, address string, token *replica.Token) (*connection, error) {
 	c := new(connection)
 	c.alive, c.end = context.WithCancel(context.Background())
 	alive, cancel := c.whileAlive(ctx)
@@ -97,7 +100,7 @@ func (c *connection) ask(ctx context.Context, q wire.CopyRequest, suffices func(
 	ctx, cancel := c.whileAlive(ctx)
 	defer cancel()
 	for began := time.Now(); ; wait.For(time.Millisecond+time.Since(began)/4, ctx.Done()) {
-		res, err := c.zk.Copy(ctx, &q)
+		res, err := c.copy(ctx, q)
 		if !errors.Is(err, wire.ErrThrottledOp) && (err != nil || suffices == nil || suffices(&res)) {
 			return res, c.explain(err)
 		}
@@ -105,6 +108,29 @@ func (c *connection) ask(ctx context.Context, q wire.CopyRequest, suffices func(
 			return res, errStalled
 		}
 	}
+}
+
+// copy sends one request. The connection chooses the size of a piece, unless the request has one.
+func (c *connection) copy(ctx context.Context, q wire.CopyRequest) (wire.CopyResponse, error) {
+	isSized := q.Bytes == 0 && q.Part != wire.CopyList
+	if isSized {
+		q.Bytes = c.pieces.next()
+	}
+	began := time.Now()
+	res, err := c.zk.Copy(ctx, &q)
+	if errors.Is(err, wire.ErrMarshalling) && q.Bytes > oldPieceBytesMax {
+		c.pieces.isOld.Store(true)
+		q.Bytes = oldPieceBytesMax
+		res, err = c.zk.Copy(ctx, &q)
+	}
+	if err != nil {
+		return res, err
+	}
+	c.server.Store(res.Server)
+	if isSized {
+		c.pieces.observe(q.Bytes, bytesIn(q.Part, res.Data), time.Since(began))
+	}
+	return res, nil
 }
 
 // sync waits until the server has every write that was acknowledged before the call, which a quorum confirms.
@@ -122,7 +148,7 @@ func (c *connection) explain(err error) error {
 	case errors.Is(err, client.ErrNoAuth), errors.Is(err, client.ErrAuthRequired):
 		return errNoRight
 	case errors.Is(err, wire.ErrNeedsTLS):
-		return errNeedsTLS
+		return ErrNeedsTLS
 	case errors.Is(err, client.ErrNoNode):
 		return ErrRemoved
 	case errors.Is(err, client.ErrBadVersion):

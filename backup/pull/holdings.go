@@ -3,7 +3,6 @@ package pull
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/storage/wal"
@@ -25,6 +24,8 @@ type Holdings struct {
 	Asked time.Time
 	// Snapshots lists those that the log continues, the newest first. It is never empty.
 	Snapshots []Snapshot
+	// Unasked counts the members that HoldingsSince could not reach, if they may have had more.
+	Unasked int
 }
 
 // Before returns the newest snapshot that has no transaction of t or later. If there is none, it returns the oldest, and false.
@@ -48,24 +49,31 @@ func (r *Reader) Holdings(ctx context.Context) (h Holdings, err error) {
 	return h, err
 }
 
-// HoldingsSince returns what a server has that reaches back to t, or else what the one has that reaches back farthest.
+// HoldingsSince returns what a server has that reaches back to t, or else what the one has that reaches back farthest. The Reader
+// goes on with the connection that has told it, because the same address may lead to another server next time.
 func (r *Reader) HoldingsSince(ctx context.Context, t time.Time) (best Holdings, err error) {
-	err = r.do(ctx, patience, func(c *connection) error {
+	visits := newRound(r)
+	defer visits.end()
+	var from *connection
+	err = visits.do(ctx, patience, func(c *connection) error {
 		h, err := r.holdings(ctx, c)
 		if err != nil {
 			return err
 		}
 		_, reaches := h.Before(t)
-		if reaches || best.Snapshots == nil || h.oldest() < best.oldest() {
-			best = h
+		if reaches || from == nil || h.oldest() < best.oldest() {
+			best, from = h, c
 		}
 		if !reaches {
 			return ErrRemoved
 		}
 		return nil
 	})
-	if errors.Is(err, ErrRemoved) && best.Snapshots != nil {
-		err = nil
+	if errors.Is(err, ErrRemoved) && from != nil {
+		visits.returnTo(from)
+		if err = nil; !visits.met[0] { // otherwise a server has not told its number
+			best.Unasked = visits.unvisited()
+		}
 	}
 	return best, err
 }
@@ -80,7 +88,10 @@ func (r *Reader) holdings(ctx context.Context, c *connection) (Holdings, error) 
 		return h, err
 	}
 	h.Head = headOf(&res)
-	for _, entry := range slices.DeleteFunc(res.Snapshots, r.isDamaged) {
+	for _, entry := range res.Snapshots {
+		if r.isDamaged(c, entry) {
+			continue
+		}
 		s := Snapshot{Zxid: zxid.Zxid(entry.Zxid), Bytes: entry.Bytes}
 		if entry.TimeMs != 0 {
 			s.At = time.UnixMilli(entry.TimeMs)

@@ -3,7 +3,6 @@ package pull
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"net"
 	"slices"
 	"sync"
@@ -16,13 +15,12 @@ import (
 	"github.com/zabkeeper/zabkeeper/node/replica"
 )
 
-// Lease carries an operator's right to copy the data to all servers, while this process runs. It is an invitation in an
+// lease carries an operator's right to copy the data to all servers, while this process runs. It is an invitation in an
 // ephemeral znode, so it leaves nothing in the tree even if this process is killed.
-type Lease struct {
-	Token  *replica.Token // nil if the cluster has refused to create an invitation for this user
-	Denied error          // why there is no token
+type lease struct {
+	token *replica.Token // nil if the cluster has refused to create an invitation for this user
 
-	members  *Members
+	members  *memberList
 	cancel   context.CancelFunc
 	renewing sync.WaitGroup
 	dials    atomic.Uint32
@@ -35,18 +33,17 @@ const (
 	inviteTimeout = 20 * time.Second
 )
 
-// StartLease creates an invitation, and keeps renewing it.
-func StartLease(ctx context.Context, members *Members) *Lease {
+// startLease creates an invitation, and keeps renewing it.
+func startLease(ctx context.Context, members *memberList) *lease {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	l := &Lease{cancel: cancel, members: members}
+	l := &lease{cancel: cancel, members: members}
 	var token replica.Token
 	_, _ = rand.Read(token[:]) // never fails
 	session, err := l.invite(ctx, token)
 	if err != nil {
-		l.Denied = explainDenial(err)
 		return l
 	}
-	l.Token = &token
+	l.token = &token
 	l.renewing.Go(func() {
 		for {
 			keepInvitation(ctx, session, token)
@@ -65,7 +62,7 @@ func StartLease(ctx context.Context, members *Members) *Lease {
 }
 
 // invite creates the invitation, which lasts as long as the session of the client that it returns.
-func (l *Lease) invite(ctx context.Context, token replica.Token) (*client.Client, error) {
+func (l *lease) invite(ctx context.Context, token replica.Token) (*client.Client, error) {
 	session, err := l.members.cluster.Connect(ctx, client.Options{Operator: true, Dialer: l.dial})
 	if err != nil {
 		return nil, err
@@ -91,7 +88,7 @@ func createLeaseInvitation(ctx context.Context, session *client.Client, token re
 	return err
 }
 
-// keepInvitation creates the invitation again whenever it is deleted, because the next leader will ask for it. It
+// keepInvitation creates the invitation again whenever it is deleted, because each request for a piece needs it. It
 // returns when ctx or the session ends. It also returns if the session cannot create the invitation, as on a server
 // where this user has no admin rights.
 func keepInvitation(ctx context.Context, session *client.Client, token replica.Token) {
@@ -116,22 +113,11 @@ func keepInvitation(ctx context.Context, session *client.Client, token replica.T
 	}
 }
 
-// explainDenial adds what the user can do about a refused invitation.
-func explainDenial(err error) error {
-	switch {
-	case errors.Is(err, client.ErrNoAuth):
-		return remote.NotOperator(err)
-	case errors.Is(err, client.ErrAuthRequired): // not wrapped, because the usual advice for this error is to use any login
-		return remote.NotOperator(errors.New("the server only serves authenticated clients"))
-	}
-	return err
-}
-
 // dial rotates through the address that the user gave and the members' addresses, so that the invitation's session
 // survives the failure of any one server. Creating the invitation needs a server that accepts this user as an operator,
 // but any server can continue the session afterwards.
-func (l *Lease) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	others := slices.DeleteFunc(l.members.Addresses(), func(a string) bool { return a == address })
+func (l *lease) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	others := slices.DeleteFunc(l.members.addresses(), func(a string) bool { return a == address })
 	all := append([]string{address}, others...)
 	next := all[(l.dials.Add(1)-1)%uint32(len(all))]
 	if next == address {
@@ -145,8 +131,8 @@ func (l *Lease) dial(ctx context.Context, network, address string) (net.Conn, er
 	return l.members.dial(ctx, network, next)
 }
 
-// End revokes the permission.
-func (l *Lease) End() {
+// end revokes the permission.
+func (l *lease) end() {
 	l.cancel()
 	l.renewing.Wait()
 }

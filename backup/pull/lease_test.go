@@ -10,7 +10,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
 )
 
-// TestLease checks that the permission to follow ends with the program that needs it.
+// TestLease checks that the permission to copy ends with the program that needs it.
 func TestLease(t *testing.T) {
 	c := clusterAt{embedded.Start(t)}
 	session := processes.Connect(t, client.Options{Servers: c})
@@ -19,11 +19,11 @@ func TestLease(t *testing.T) {
 		require.NoError(t, err)
 		return len(names)
 	}
-	granted := StartLease(t.Context(), NewMembers(c))
-	if n := invitations(); granted.Token == nil || n != 1 { // and no reserved number
-		t.Errorf("there are %d znodes for the token %v, %v", n, granted.Token, granted.Denied)
+	granted := startLease(t.Context(), &memberList{cluster: c})
+	if n := invitations(); granted.token == nil || n != 1 { // and no reserved number
+		t.Errorf("there are %d znodes for the token %v", n, granted.token)
 	}
-	if granted.End(); invitations() != 0 {
+	if granted.end(); invitations() != 0 {
 		t.Error("the permission has stayed")
 	}
 }

@@ -4,13 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client/remote"
-	"github.com/zabkeeper/zabkeeper/internal/wait"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -24,12 +21,14 @@ var (
 	ErrOtherHistory = errors.New("the servers were rolled back, or are another cluster now")
 	// ErrNoServer says that no server has answered for a while. The Reader remains usable.
 	ErrNoServer = errors.New("no server with a leader answers")
+	// ErrNeedsTLS says that the servers refuse a plain connection from this machine.
+	ErrNeedsTLS = errors.New("the servers encrypt their data, and send it to another machine only with TLS: " +
+		"add --ca and --cert, or run this on a server's machine. If only the servers encrypt, give 'backup create' " +
+		"a server's --tls, --config or --zoocfg")
 
 	errNoRight = errors.New("permission denied, because only operators and the logins in backup_users may copy the data: " +
 		"log in as one of those or as the super user with --auth or --cert, or run this on a server's machine as root or as the server's user " +
 		"and not through a tunnel. An address in operators suffices only if servers need no certificate or secret to join")
-	errNeedsTLS = errors.New("the servers encrypt their data, and send it to another machine only with TLS: " +
-		"add --ca and --cert, or run this on a server's machine")
 )
 
 const (
@@ -47,9 +46,9 @@ type Options struct {
 
 // Reader reads from a cluster. Its methods are safe for concurrent use.
 type Reader struct {
-	members *Members
+	members *memberList
 	token   *replica.Token // nil for none
-	lease   *Lease         // nil unless the user's right holds only at some servers
+	lease   *lease         // nil unless the user's right holds only at some servers
 	cluster []byte
 
 	turn    chan struct{} // its holder owns the two fields below
@@ -57,12 +56,12 @@ type Reader struct {
 	last    string        // the address of the latest connection
 	closing sync.WaitGroup
 
-	damaged sync.Map // has the snapshots that could not be read, as a wire.SnapshotEntry without a time
+	damaged sync.Map // has the snapshots that could not be read, as a serversSnapshot
 }
 
 // Open returns a Reader, if one of the servers lets this user copy the data.
 func Open(ctx context.Context, cluster remote.Cluster, o Options) (*Reader, error) {
-	r := &Reader{members: NewMembers(cluster), turn: make(chan struct{}, 1)}
+	r := &Reader{members: &memberList{cluster: cluster}, turn: make(chan struct{}, 1)}
 	if o.Token != "" {
 		token, err := replica.ParseToken(o.Token)
 		if err != nil {
@@ -75,7 +74,7 @@ func Open(ctx context.Context, cluster remote.Cluster, o Options) (*Reader, erro
 		return nil, err
 	}
 	r.current, r.last = first, *first.address.Load()
-	r.members.Learn(ctx, r.last)
+	r.members.learn(ctx, r.last)
 	var res wire.CopyResponse
 	err = r.do(ctx, patience, func(c *connection) (err error) {
 		res, err = c.ask(ctx, wire.CopyRequest{Part: wire.CopyList}, nil)
@@ -87,8 +86,8 @@ func Open(ctx context.Context, cluster remote.Cluster, o Options) (*Reader, erro
 	}
 	r.cluster = res.Cluster
 	if res.ByAddress && o.Lease {
-		r.lease = StartLease(ctx, r.members)
-		r.token = r.lease.Token
+		r.lease = startLease(ctx, r.members)
+		r.token = r.lease.token
 	}
 	return r, nil
 }
@@ -108,13 +107,18 @@ func (r *Reader) Close() {
 		r.current.close()
 	}
 	if r.lease != nil {
-		r.lease.End()
+		r.lease.end()
 	}
 	r.closing.Wait()
 }
 
-// Members returns the addresses that the Reader knows.
-func (r *Reader) Members() *Members { return r.members }
+// Reachable returns the addresses at which the cluster answers from here, with a leader.
+func (r *Reader) Reachable(ctx context.Context) (addresses []string) {
+	for _, self := range r.members.answering(ctx) {
+		addresses = append(addresses, self.Address)
+	}
+	return addresses
+}
 
 // LacksFailover reports whether the Reader depends on its first server, because the other members refuse it, or cannot be
 // reached from that server's own machine. It must be the first call after Open.
@@ -143,7 +147,7 @@ func (r *Reader) LacksFailover(ctx context.Context) bool {
 
 // IsRefusal reports whether the servers do not let this client copy their data.
 func IsRefusal(err error) bool {
-	return errors.Is(err, ErrUnsupported) || errors.Is(err, errNoRight) || errors.Is(err, errNeedsTLS)
+	return errors.Is(err, ErrUnsupported) || errors.Is(err, errNoRight) || errors.Is(err, ErrNeedsTLS)
 }
 
 // isVerdict reports whether an error is a server's answer, which it would give again.
@@ -151,83 +155,11 @@ func isVerdict(err error) bool {
 	return IsRefusal(err) || errors.Is(err, ErrOtherHistory) || errors.Is(err, ErrRemoved)
 }
 
-// do calls fn with one server after the other, until it succeeds. It gives up once all have been tried, if one has given a
-// verdict. Otherwise it looks for a server for the given time.
+// do calls fn with one server after the other, until it succeeds; see round.do.
 func (r *Reader) do(ctx context.Context, patience time.Duration, fn func(*connection) error) error {
-	var verdict, failure error
-	var giveUpAt time.Time
-	tried := map[string]bool{}
-	for ctx.Err() == nil {
-		c, err := r.server(ctx, tried)
-		if c != nil {
-			if err = fn(c); err == nil {
-				return nil
-			}
-			if ctx.Err() == nil {
-				r.leave(c)
-			}
-		}
-		if giveUpAt.IsZero() {
-			giveUpAt = time.Now().Add(patience)
-		}
-		switch {
-		case isVerdict(err) && (verdict == nil || !IsRefusal(err)):
-			verdict = err
-		case err != nil:
-			failure = err
-		case verdict != nil:
-			return verdict
-		case time.Now().After(giveUpAt):
-			return fmt.Errorf("%w: %s", ErrNoServer, remote.Reason(failure))
-		default:
-			clear(tried)
-			wait.For(roundPause, ctx.Done())
-		}
-	}
-	return ctx.Err()
-}
-
-// server returns the current connection, or makes one to the next address that has not been tried. It marks that address. It
-// returns neither a connection nor an error if all have been tried.
-func (r *Reader) server(ctx context.Context, tried map[string]bool) (*connection, error) {
-	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	if r.current != nil {
-		if r.current.alive.Err() == nil { // otherwise it was lost earlier, and its server may be back
-			tried[r.last] = true
-		}
-		return r.current, nil
-	}
-	all := r.members.Addresses()
-	next := slices.Index(all, r.last) + 1
-	all = slices.DeleteFunc(slices.Concat(all[next:], all[:next]), func(address string) bool { return tried[address] })
-	if len(all) == 0 {
-		return nil, nil
-	}
-	r.last, tried[all[0]] = all[0], true
-	if err := r.members.probe(ctx, r.last); err != nil {
-		return nil, err
-	}
-	c, err := connect(ctx, r.members, r.last, r.token)
-	if err != nil {
-		return nil, err
-	}
-	r.current = c
-	return c, nil
-}
-
-// leave closes a connection in the background, because its server may be frozen.
-func (r *Reader) leave(c *connection) {
-	r.turn <- struct{}{}
-	defer func() { <-r.turn }()
-	if r.current == c {
-		r.current = nil
-		r.closing.Go(c.close)
-	}
+	visits := newRound(r)
+	defer visits.end()
+	return visits.do(ctx, patience, fn)
 }
 
 // ask is connection.ask with a check of the cluster, because a load balancer may lead to another one.

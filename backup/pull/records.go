@@ -18,12 +18,25 @@ import (
 // Records passes the committed records after a position to fn, in batches, up to and including the given zxid. That must not be
 // later than a Head.
 func (r *Reader) Records(ctx context.Context, after wal.Position, through zxid.Zxid, fn func([]record.Record) error) error {
+	if after.Zxid >= through {
+		return nil
+	}
+	fetch := func(after wal.Position) *prefetch[[]record.Record] {
+		return startPrefetch(ctx, func(ctx context.Context) ([]record.Record, error) {
+			_, records, err := r.next(ctx, patience, after)
+			return records, err
+		})
+	}
+	coming := fetch(after)
+	defer func() { coming.abandon() }()
 	for after.Zxid < through {
-		_, records, err := r.next(ctx, patience, after)
+		records, err := coming.await()
 		if err != nil {
 			return err
 		}
-		after = endOf(records[len(records)-1])
+		if after = endOf(records[len(records)-1]); after.Zxid < through {
+			coming = fetch(after)
+		}
 		for len(records) > 0 && records[len(records)-1].Zxid > through {
 			records = records[:len(records)-1]
 		}
@@ -50,7 +63,7 @@ func (r *Reader) ReadLog(ctx context.Context, after wal.Position) ([]byte, error
 // next returns at least one record.
 func (r *Reader) next(ctx context.Context, patience time.Duration, after wal.Position) (raw []byte, records []record.Record, err error) {
 	err = r.do(ctx, patience, func(c *connection) error {
-		res, err := r.ask(ctx, c, logAfter(after, pieceBytes), func(res *wire.CopyResponse) bool { return len(res.Data) > 0 })
+		res, err := r.ask(ctx, c, logAfter(wire.CopyLog, after), func(res *wire.CopyResponse) bool { return len(res.Data) > 0 })
 		if err == nil {
 			raw, records, err = decode(res.Data, after)
 		}
@@ -61,8 +74,8 @@ func (r *Reader) next(ctx context.Context, patience time.Duration, after wal.Pos
 
 func endOf(r record.Record) wal.Position { return wal.Position{Zxid: r.Zxid, Chain: r.Chain} }
 
-func logAfter(p wal.Position, maxBytes int32) wire.CopyRequest {
-	return wire.CopyRequest{Part: wire.CopyLog, Zxid: int64(p.Zxid), Chain: int64(p.Chain), Bytes: maxBytes}
+func logAfter(part wire.CopyPart, p wal.Position) wire.CopyRequest {
+	return wire.CopyRequest{Part: part, Zxid: int64(p.Zxid), Chain: int64(p.Chain)}
 }
 
 // decode decompresses the records after a position, and checks them.
@@ -93,14 +106,16 @@ func (r *Reader) Confirm(ctx context.Context, known wal.Position) (head wal.Posi
 			return err
 		}
 		isChecked := func(res *wire.CopyResponse) bool { return len(res.Data) > 0 || zxid.Zxid(res.Zxid) <= known.Zxid }
-		res, err := r.ask(ctx, c, logAfter(known, 1), isChecked)
+		q := logAfter(wire.CopyLog, known)
+		q.Bytes = 1 // the first record shows whether the log continues the position
+		res, err := r.ask(ctx, c, q, isChecked)
 		if head = headOf(&res); err == nil && head.Zxid < known.Zxid {
 			err = ErrOtherHistory
 		}
 		return err
 	})
 	if err == nil {
-		r.members.Refresh(ctx)
+		r.members.refresh(ctx)
 	}
 	return head, err
 }

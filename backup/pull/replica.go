@@ -3,6 +3,7 @@ package pull
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -23,6 +24,12 @@ type Current struct {
 	Confirmed time.Time
 }
 
+// ErrTooSlow says that the servers have removed data while it was being copied without a pause.
+var ErrTooSlow = errors.New("this command cannot keep up with the cluster's writes")
+
+// AdviceForSpeed goes with ErrTooSlow.
+const AdviceForSpeed = "Run it closer to the servers or on a faster machine, or raise their snapshots_kept"
+
 const (
 	// loadTries limits how often Newest begins again with another snapshot.
 	loadTries = 5
@@ -37,8 +44,11 @@ func (r *Reader) Newest(ctx context.Context) (c Current, err error) {
 			wait.For(repairPause<<(try-1), ctx.Done())
 		}
 		if c, err = r.load(ctx); !errors.Is(err, ErrRemoved) {
-			break
+			return c, err
 		}
+	}
+	if !errors.Is(err, errUnreadable) && !errors.Is(err, errNoSnapshot) && !errors.Is(err, errDamagedSnapshot) {
+		err = fmt.Errorf("%w: %w. %s", ErrTooSlow, err, AdviceForSpeed)
 	}
 	return c, err
 }
@@ -150,14 +160,14 @@ func (p *Replica) follow(ctx context.Context) error {
 func (r *Reader) poll(ctx context.Context, after wal.Position) (records []record.Record, err error) {
 	err = r.do(ctx, patience, func(c *connection) error {
 		isCurrent := func(res *wire.CopyResponse) bool { return len(res.Data) > 0 || zxid.Zxid(res.Zxid) == after.Zxid }
-		res, err := r.ask(ctx, c, logAfter(after, pieceBytes), isCurrent)
+		res, err := r.ask(ctx, c, logAfter(wire.CopyLog, after), isCurrent)
 		if err == nil && len(res.Data) > 0 {
 			_, records, err = decode(res.Data, after)
 		}
 		return err
 	})
 	if err == nil {
-		r.members.Refresh(ctx)
+		r.members.refresh(ctx)
 	}
 	return records, err
 }

@@ -21,6 +21,9 @@ type Tail struct {
 	batches []batch // the oldest first
 	bytes   int
 	asked   wal.Position // the latest that Read was given
+
+	awaited wal.Position  // Run has asked for the records after it
+	replied chan struct{} // closed when that request ends; nil if none is under way
 }
 
 // batch has the encoded records between two positions.
@@ -34,33 +37,33 @@ func (t *Tail) Run(ctx context.Context, from *Reader, after wal.Position, reache
 	r := from.sibling(ctx) // a request that waits would delay the others of its connection
 	defer r.Close()
 	for ctx.Err() == nil {
-		after = t.skipRead(after)
+		after = t.beginRequest(after)
 		b, err := r.await(ctx, after)
+		t.endRequest(b)
 		switch {
 		case err != nil:
 			wait.For(roundPause, ctx.Done()) // the other calls of the Reader report the cause
 		case b.raw != nil:
-			t.add(b)
 			after = b.last
 			reached(after)
 		}
 	}
 }
 
-// skipRead returns the position from which to continue. It is a later one if Read's caller has got further without the Tail.
-func (t *Tail) skipRead(after wal.Position) wal.Position {
+// beginRequest returns the position from which to continue. It is a later one if Read's caller has got further without the Tail.
+func (t *Tail) beginRequest(after wal.Position) wal.Position {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.asked.Zxid > after.Zxid {
-		return t.asked
+		after = t.asked
 	}
+	t.awaited, t.replied = after, make(chan struct{})
 	return after
 }
 
 // await returns the records after a position, or none if none is committed for a while.
 func (r *Reader) await(ctx context.Context, after wal.Position) (b batch, err error) {
-	q := logAfter(after, pieceBytes)
-	q.Part = wire.CopyTail
+	q := logAfter(wire.CopyTail, after)
 	err = r.do(ctx, 0, func(c *connection) error {
 		res, err := r.ask(ctx, c, q, func(res *wire.CopyResponse) bool { return len(res.Data) > 0 || zxid.Zxid(res.Zxid) <= after.Zxid })
 		if err != nil || len(res.Data) == 0 {
@@ -75,9 +78,14 @@ func (r *Reader) await(ctx context.Context, after wal.Position) (b batch, err er
 	return b, err
 }
 
-func (t *Tail) add(b batch) {
+// endRequest keeps the records of a reply, which may have none.
+func (t *Tail) endRequest(b batch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	close(t.replied)
+	if t.replied = nil; b.raw == nil {
+		return
+	}
 	t.batches = append(t.batches, b)
 	for t.bytes += len(b.raw); t.bytes > tailBytesMax; {
 		t.dropOldest()
@@ -91,11 +99,24 @@ func (t *Tail) dropOldest() {
 }
 
 // Read returns the encoded records that follow a position, or none if the Tail does not have the first of them. It drops the
-// earlier ones.
-func (t *Tail) Read(after wal.Position) (raw []byte) {
+// earlier ones. If the records are on their way, it waits briefly, so that the link need not carry them twice.
+func (t *Tail) Read(after wal.Position) []byte {
+	raw, coming := t.read(after)
+	if raw == nil && coming != nil {
+		wait.For(2*pieceTime, coming)
+		raw, _ = t.read(after)
+	}
+	return raw
+}
+
+// read is Read without the wait. The channel is not nil if a request for these records is under way.
+func (t *Tail) read(after wal.Position) (raw []byte, coming <-chan struct{}) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.asked = after
+	if t.awaited.Zxid <= after.Zxid {
+		coming = t.replied
+	}
 	for len(t.batches) > 0 && t.batches[0].last.Zxid <= after.Zxid {
 		t.dropOldest()
 	}
@@ -106,7 +127,7 @@ func (t *Tail) Read(after wal.Position) (raw []byte) {
 		}
 		raw, after = append(raw, rest...), b.last
 	}
-	return raw
+	return raw, coming
 }
 
 // following returns the records after a position, or nil if the batch does not continue that.

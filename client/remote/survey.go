@@ -97,7 +97,7 @@ func (a Asker) addGuests(ctx context.Context, servers []diagnosis.Server) []diag
 	var guests []diagnosis.Server
 	for _, f := range leader.Self.Followers {
 		line, err := wire.ParseEnsembleServer(f.Row)
-		if !f.Member && err == nil && a.addressOf(&line) != "" { // the follower of a backup has no such port
+		if !f.Member && err == nil && a.addressOf(&line) != "" {
 			guests = append(guests, diagnosis.Server{ID: f.Number, Address: a.addressOf(&line)})
 		}
 	}

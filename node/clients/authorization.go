@@ -48,9 +48,13 @@ func (s *Service) CheckFourLetterWordRules(word string, c *Conn) error {
 	return c.client.CheckFourLetterWordRules(word)
 }
 
-// HandshakeFailed reports a client whose TLS handshake failed.
-func (s *Service) HandshakeFailed(client string, err error) {
-	s.log.LogRefusal(clientlog.HandshakeFailed, client, clientlog.Details{Cause: err})
+// HandshakeFailed reports a client whose TLS handshake failed. A plain port makes handshakes only for the servers' own keys.
+func (s *Service) HandshakeFailed(client string, err error, atPlainPort bool) {
+	refusal := clientlog.HandshakeFailed
+	if atPlainPort {
+		refusal = clientlog.TLSAtPlainPort
+	}
+	s.log.LogRefusal(refusal, client, clientlog.Details{Cause: err})
 }
 
 // AuthenticateTLS gives a new connection the identities from its client's certificate, before the first call of Step. It returns

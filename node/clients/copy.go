@@ -28,6 +28,16 @@ type Files interface {
 // copiesMax is how many pieces a server reads at a time. Further clients are told to ask again.
 const copiesMax = 2
 
+// pieceBytesMax returns the size of the largest piece that the server sends now. A piece counts as unread output until its client
+// has it, so large ones take only a small part of that memory, and none once a quarter is in use.
+func (s *Service) pieceBytesMax() int32 {
+	const smallPieceBytes, share = 512 << 10, 8
+	if s.unread.Bytes() > s.opt.UnreadBytesMax/4 {
+		return smallPieceBytes
+	}
+	return int32(min(max(s.opt.UnreadBytesMax/share, smallPieceBytes), wire.CopyBytesMax))
+}
+
 // tailWaitMax is how long a request for wire.CopyTail waits for a record. The connection's later requests wait too.
 const tailWaitMax = time.Second / 2
 
@@ -152,6 +162,7 @@ func (c *Conn) readBackupChunk(body []byte, q *wire.CopyRequest) (res wire.CopyR
 	if c.s.copies.Add(1) > copiesMax {
 		return res, wire.ErrThrottledOp
 	}
+	q.Bytes = min(q.Bytes, c.s.pieceBytesMax())
 	res, err := c.s.opt.Files.ServeCopyRequest(q)
 	if code, ok := errors.AsType[wire.ErrorCode](err); ok {
 		return res, code

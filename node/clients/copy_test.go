@@ -93,3 +93,30 @@ func TestTailWaitsForTheNextRecord(t *testing.T) {
 	require.Equal(t, []string{"2:0"}, backup.replies())
 	require.Zero(t, backup.conn.stats.OwnStats().LastLatency)
 }
+
+// sizeRecorder notes how large a piece was read.
+type sizeRecorder struct {
+	noFiles
+	bytes *int32
+}
+
+func (s sizeRecorder) ServeCopyRequest(q *wire.CopyRequest) (wire.CopyResponse, error) {
+	*s.bytes = q.Bytes
+	return wire.CopyResponse{Data: make([]byte, q.Bytes)}, nil
+}
+
+func TestUnreadPiecesStayWithinTheMemory(t *testing.T) {
+	var bytes int32
+	srv := newServer(t, func(o *Options) { o.Files, o.UnreadBytesMax = sizeRecorder{bytes: &bytes}, 32<<20 })
+	var sizes []int32
+	for range 4 {
+		frozen := srv.connected()
+		frozen.write(wire.XidAuth, wire.OpAuth, (&wire.AuthPacket{Scheme: []byte(wire.SchemeBackup), Auth: []byte("valid")}).Append(nil))
+		srv.settle()
+		frozen.sendSpace = 0
+		frozen.write(1, wire.OpCopy, (&wire.CopyRequest{Part: wire.CopySnapshot, Bytes: wire.CopyBytesMax}).Append(nil))
+		srv.settle()
+		sizes = append(sizes, bytes)
+	}
+	require.Equal(t, []int32{4 << 20, 4 << 20, 512 << 10, 512 << 10}, sizes)
+}

@@ -61,7 +61,7 @@ func TestRefusalsAreLogged(t *testing.T) {
 		t.Error("a fifth client of an address was accepted")
 	}
 	logged("10.0.0.1:6", "max_client_connections", "connection_rejected")
-	srv.service.HandshakeFailed("10.0.0.1:7", errors.New("no certificate"))
+	srv.service.HandshakeFailed("10.0.0.1:7", errors.New("no certificate"), false)
 	logged("10.0.0.1:7", "no certificate", "unsuccessful_handshake")
 }
 

@@ -39,7 +39,7 @@ func (e *Engine) ServeCopyRequest(q *wire.CopyRequest) (res wire.CopyResponse, e
 	applied := appliedHistory{wal.Position{Zxid: s.Zxid, Chain: s.Chain}, slices.Clone(s.Spans)}
 	e.state.RUnlock()
 	cluster := e.disk.Identity().ClusterID
-	res = wire.CopyResponse{Cluster: cluster[:], Zxid: int64(applied.Zxid), Chain: int64(applied.Chain)}
+	res = wire.CopyResponse{Cluster: cluster[:], Zxid: int64(applied.Zxid), Chain: int64(applied.Chain), Server: uint32(e.opt.Self.ID)}
 	switch q.Part {
 	case wire.CopyList:
 		res.Snapshots, err = e.disk.ReplayableSnapshotsUpTo(applied.Zxid)

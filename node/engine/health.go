@@ -22,6 +22,8 @@ type health struct {
 
 	snapshotFailure atomic.Pointer[string] // describes the snapshots that keep failing; nil for none
 
+	commandRefusedUntil atomic.Int64 // see Engine.RefusesOldJob
+
 	// Only the event loop uses these:
 	lagging            bool          // this server was too far behind its leader at the last tick
 	followersCheckedAt time.Duration // when the followers were last checked
@@ -127,6 +129,11 @@ func (e *Engine) totalProcessPause(now time.Duration) time.Duration {
 
 // DiskFull reports whether the log cannot get its next file for lack of space. Any goroutine may call it.
 func (e *Engine) DiskFull() bool { return e.health.full.Load() }
+
+// RefusesOldJob reports whether a command of 0.18.0 has lately tried to join as a follower. Any goroutine may call it.
+func (e *Engine) RefusesOldJob() bool {
+	return int64(e.host.Now()) < e.health.commandRefusedUntil.Load()
+}
 
 // diskProblem returns what is wrong with the disk; the result has no code if nothing is. A full disk also looks
 // stuck, but is reported as full, because that is the cause.

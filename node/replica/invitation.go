@@ -34,8 +34,8 @@ func (t Token) key() ed25519.PrivateKey {
 	return ed25519.NewKeyFromSeed(seed[:])
 }
 
-// InvitationPath returns the path of the znode that makes the token valid. For a server that joins permanently, that znode
-// has a TTL. For a temporary follower it is ephemeral, so the permission ends with the session of the inviting program.
+// InvitationPath returns the path of the znode that makes the token valid. For a server that joins, that znode
+// has a TTL. For a backup's lease it is ephemeral, so the permission ends with the session of the inviting program.
 func (t Token) InvitationPath() string {
 	return roster.InvitationPath(t.key().Public().(ed25519.PublicKey))
 }

@@ -69,8 +69,8 @@ func TestTokenAdmitsOneServer(t *testing.T) {
 	wantPermission(second, token.Proof(second), 1200, roster.Uninvited)
 }
 
-// TestEphemeralInvitationLastsForItsSession checks that an ephemeral invitation is not used up, and ends with its session.
-func TestEphemeralInvitationLastsForItsSession(t *testing.T) {
+// TestLeaseAdmitsNoServer: an ephemeral invitation is only for a copy through the client port.
+func TestLeaseAdmitsNoServer(t *testing.T) {
 	s := &testState{NewState(), t}
 	token, inc := Token{1}, zab.Incarnation{1}
 	s.apply(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreateSession, Body: tree.AppendSessionBody(nil, 5, [16]byte{}, 0)}), 1000)
@@ -80,17 +80,8 @@ func TestEphemeralInvitationLastsForItsSession(t *testing.T) {
 	if code := s.apply(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCreate, Session: session, Identities: by, Body: create.Append(nil)}), 1000); code != wire.OK {
 		t.Fatal(code)
 	}
-	for range 2 { // it may connect again
-		if got := roster.JoinPermissionOf(s.Tree, inc, token.Proof(inc), 1<<40); got != roster.LetIn {
-			t.Errorf("permission %d, want %d", got, roster.LetIn)
-		}
-	}
-	if got := roster.JoinPermissionOf(s.Tree, inc, Token{2}.Proof(inc), 1000); got != roster.Uninvited {
-		t.Errorf("with another token: permission %d", got)
-	}
-	s.apply(tree.AppendTransaction(nil, &tree.Transaction{Op: tree.OpCloseSession, Session: session}), 2000)
-	if got := roster.JoinPermissionOf(s.Tree, inc, token.Proof(inc), 2000); got != roster.Uninvited {
-		t.Errorf("after the session: permission %d", got)
+	if got := roster.JoinPermissionOf(s.Tree, inc, token.Proof(inc), 1000); got != roster.Uninvited {
+		t.Errorf("permission %d, want %d", got, roster.Uninvited)
 	}
 }
 

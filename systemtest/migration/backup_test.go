@@ -176,7 +176,7 @@ func TestBackupLeavesNothing(t *testing.T) {
 	}
 	command := exec.Command(processes.Binary, "backup", "create", "--continuous", folder, cluster.Addresses()[0])
 	require.NoError(t, command.Start())
-	processes.Eventually(t, "the follower is invited", func() bool { return len(left()) > 0 })
+	processes.Eventually(t, "the backup has its lease", func() bool { return len(left()) > 0 })
 	_ = command.Process.Kill()
 	_ = command.Wait() // it was killed
 	processes.Eventually(t, "nothing is left", func() bool { return len(left()) == 0 })

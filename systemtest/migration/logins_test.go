@@ -117,7 +117,7 @@ func TestLoginsOfANewServer(t *testing.T) {
 	c.Restart(guest)
 }
 
-// TestLoginsOfCommands: the servers get their TLS from a flag, so the commands need both that and the zoo.cfg.
+// TestLoginsOfCommands: the commands are clients, so they need no login between servers, and a right to join gives them nothing.
 func TestLoginsOfCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -127,7 +127,7 @@ func TestLoginsOfCommands(t *testing.T) {
 	require.NoError(t, os.WriteFile(ensemble, []byte(line), 0o600))
 	require.NoError(t, os.WriteFile(secret, []byte("0123456789abcdefghijklmnopqrstuvwxyzABCDEFGH"), 0o600))
 	logins := requiredLogins
-	logins.more = "operators=\njoinWithoutToken=true\n" // so that the commands must join as followers
+	logins.more = "operators=\njoinWithoutToken=true\nDigestAuthenticationProvider.superDigest=super:lK75jTNcA+U9vtVEw5vB51mj/w4=\n"
 	member := logins.start(t, "--tls", secret).AwaitLeader()
 	at := fmt.Sprintf("127.0.0.1:%d:%d", ports[3], ports[4])
 	backup := []string{"backup", "create", "--tls", secret, filepath.Join(dir, "backups"), member.Client}
@@ -135,13 +135,13 @@ func TestLoginsOfCommands(t *testing.T) {
 	for _, args := range [][]string{backup, lead} {
 		output, err := processes.Run(args...)
 		require.Error(t, err)
-		assert.Contains(t, output, "--zoocfg")
+		assert.Contains(t, output, "backup_users")
 	}
 
-	_, err := processes.Run(append(backup, "--zoocfg", member.ZooCfg)...)
+	const login = "--auth=digest:super:secret"
+	_, err := processes.Run(append(backup, login)...)
 	require.NoError(t, err)
-	leading := exec.CommandContext(t.Context(), processes.Binary, append(lead, "--zoocfg", member.ZooCfg)...)
-	leading.Env = append(os.Environ(), "TMPDIR="+dir) // it is killed before it can clean up
+	leading := exec.CommandContext(t.Context(), processes.Binary, append(lead, login)...)
 	_, out := processes.Pipes(t, leading)
 	t.Cleanup(func() { _ = leading.Wait() })
 	printed, err := bufio.NewReader(out).ReadString('\n')

@@ -208,7 +208,7 @@ func TestRestoreMustFit(t *testing.T) {
 	large.run("get", "--server", small.Addresses()[0], "/precious")
 }
 
-// TestBackupOutlivesItsAddress: the server that a continuous backup was given is lost, and the next leader has to admit its follower.
+// TestBackupOutlivesItsAddress: the server that a continuous backup was given is lost, and another one has to accept its lease.
 func TestBackupOutlivesItsAddress(t *testing.T) {
 	t.Parallel()
 	site := newSite(t, 3)
@@ -227,7 +227,7 @@ func TestBackupOutlivesItsAddress(t *testing.T) {
 		return err == nil && !found
 	})
 	if invitations, err := session.Children(t.Context(), "/zookeeper/config"); err != nil || len(invitations) == 0 {
-		t.Fatalf("the follower's invitation has ended with the server: %v", err)
+		t.Fatalf("the backup's lease has ended with the server: %v", err)
 	}
 	leader := site.AwaitLeader()
 	leader.Kill()

@@ -101,7 +101,7 @@ func TestKubernetesUpgrade(t *testing.T) {
 	r.backUp()
 	r.step("a backup without the token")
 	r.run(`kubectl create job --from cronjob/zabkeeper-backup stranger --dry-run=client -o yaml | sed s/ZABKEEPER_TOKEN/UNUSED/ | kubectl create -f -`)
-	r.await("kubectl logs job/stranger | grep 'could not invite'")
+	r.await("kubectl logs job/stranger | grep backup_users")
 	r.run("kubectl delete job stranger")
 
 	r.step("a pod that no node table lists")

@@ -1,6 +1,7 @@
 package upgrades_test
 
 import (
+	"bufio"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -108,8 +109,14 @@ func TestUpgradeWithZooCfg(t *testing.T) {
 	writer.Check(connect())
 
 	local.Env = []string{"ZABKEEPER_TOKEN=" + strings.Repeat("0", 32)} // so that it does not invite itself
-	// The released program joins as a follower, although it is an operator.
-	out, err := local.Cmd(releases.Program(t, releases.Last(t)), "backup", "create", t.TempDir(), local.Client).CombinedOutput()
-	require.Error(t, err)
-	require.Contains(t, string(out), "the token is not valid")
+	stranger := local.Cmd(processes.Binary, "serve", "--join", local.Client, "--data", t.TempDir())
+	log, err := stranger.StderrPipe()
+	require.NoError(t, err)
+	require.NoError(t, stranger.Start())
+	defer func() { _, _ = stranger.Process.Kill(), stranger.Wait() }()
+	lines := bufio.NewScanner(log)
+	for lines.Scan() && !strings.Contains(lines.Text(), "the token is not valid") {
+		t.Log(lines.Text())
+	}
+	require.Contains(t, lines.Text(), "the token is not valid")
 }

@@ -53,10 +53,23 @@ func TestAllValues(t *testing.T) {
 	if r.backup.Spec.JobTemplate.Spec.ActiveDeadlineSeconds == nil {
 		t.Error("a job that never ends would block all later backups")
 	}
-	own := r.policies[0].Spec.Ingress[0].From
-	if !selector(t, own[0].PodSelector).Matches(labels.Set(pod.Labels)) || !selector(t, own[1].PodSelector).Matches(labels.Set(job.Labels)) {
-		t.Errorf("the NetworkPolicy keeps out servers or backups: %+v", own)
+	portsFor := func(from map[string]string) (ports []string) {
+		for _, rule := range r.policies[0].Spec.Ingress {
+			for _, peer := range rule.From {
+				if !selector(t, peer.PodSelector).Matches(labels.Set(from)) {
+					continue
+				}
+				if len(rule.Ports) == 0 {
+					return []string{"all"}
+				}
+				ports = append(ports, rule.Ports[0].Port.String())
+			}
+		}
+		return ports
 	}
+	require.Equal(t, []string{"all"}, portsFor(pod.Labels))
+	require.Equal(t, []string{"client"}, portsFor(job.Labels))
+	require.Empty(t, r.policies[1].Spec.Ingress, "nothing connects to a backup")
 }
 
 func TestRestoreJob(t *testing.T) {

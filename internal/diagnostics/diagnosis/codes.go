@@ -52,6 +52,7 @@ const (
 	TableOutdated      Code = "table_outdated"
 	Waiting            Code = "waiting"
 	BackupsOld         Code = "backups_old"
+	BackupRefused      Code = "backup_refused"
 	FaultsInjected     Code = "faults_injected"
 	Reported           Code = "reported"
 	LeaderChanges      Code = "leader_changes"
@@ -184,6 +185,8 @@ var Catalogue = []Entry{
 	{Reported, Warning, "a-server-does-not-serve-clients", "A server reports a problem.",
 		"Read the server's log."},
 
+	{BackupRefused, Notice, "backups-are-old", "A backup job of zabkeeper 0.18.0 is refused, and may archive nothing.",
+		"Run the job with the new version, as the changelog's upgrade steps say. The server's log has the job's address."},
 	{LeaderChanges, Notice, "the-leader-keeps-changing", "The leader has changed several times.",
 		"Run 'zabkeeper status --watch', or read the log, to see the reason for each change."},
 	{Pauses, Notice, "a-server-freezes", "A server has frozen several times.",

@@ -51,6 +51,9 @@ type Self struct {
 	// RefusingQuotas counts the hard quotas that have refused writes of this server's clients within QuotaWindow. It is not
 	// among the Observations, because a command may take a code that it does not know for a warning.
 	RefusingQuotas int `json:"refusing_quotas,omitempty"`
+	// RefusesOldJob is set if a command of 0.18.0 has tried to join as a follower within RefusedJobWindow. For the same reason, it is
+	// not among the Observations.
+	RefusesOldJob bool `json:"refuses_old_job,omitempty"`
 }
 
 // NextFormat is a data format that an operator can turn on, once nothing prevents that.

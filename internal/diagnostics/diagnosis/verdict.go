@@ -55,7 +55,7 @@ func Diagnose(servers []Server) Verdict {
 	findings = append(findings, clockFindings(servers)...)
 	for i := range servers {
 		s := &servers[i]
-		for _, f := range slices.Concat(serverFindings(s, leader), closedPortFindings(s, servers), quotaFindings(s)) {
+		for _, f := range slices.Concat(serverFindings(s, leader), closedPortFindings(s, servers), quotaFindings(s), oldJobFindings(s)) {
 			if f.Code == VotersMissing {
 				f = besideServingCluster(f, s, servers)
 			}

@@ -1,5 +1,4 @@
 package memberlist
 
-// FirstTransientID is the lowest server number that a command such as 'backup create' uses when it follows a cluster. It is far
-// above the numbers of members.
-const FirstTransientID = 2_000_000_000
+// IsOldCommand reports whether a follower with this number is 'backup create' or 'lead' of 0.18.0. A leader of that release lists them.
+func IsOldCommand(number uint32) bool { return number >= 2_000_000_000 }

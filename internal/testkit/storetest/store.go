@@ -56,6 +56,15 @@ func (s *Store) Rename(to func(name string) string) {
 	s.modified = modified
 }
 
+// Age makes every object older.
+func (s *Store) Age(by time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, at := range s.modified {
+		s.modified[name] = at.Add(-by)
+	}
+}
+
 // Error is a failure that S3 reports.
 func Error(status int, code string) Failure {
 	return func(w http.ResponseWriter, _ *http.Request) bool {
@@ -109,6 +118,10 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodPut:
 		if err != nil {
 			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		if found && r.Header.Get("If-None-Match") == "*" {
+			Error(http.StatusPreconditionFailed, "PreconditionFailed")(w, r)
 			return
 		}
 		if found {

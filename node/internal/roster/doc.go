@@ -9,7 +9,7 @@
 // used the number, the round trip, and the last problem with its connection. Three methods give a record its life cycle:
 //
 //   - CheckHello decides about a hello. It may admit the server as a guest, which is a server that is connected without
-//     being a member, such as a new server or a backup.
+//     being a member, such as a new server.
 //   - SetConfigurations reports the configurations in force, which say who is a member.
 //   - ForgetDisconnected forgets the servers that have left. It calls ForgetDepartedServer, the only method that removes a record.
 //

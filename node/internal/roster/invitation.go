@@ -59,11 +59,8 @@ func JoinPermissionOf(t *tree.Tree, inc zab.Incarnation, proof []byte, wallMs in
 		return LetIn
 	}
 	invitation := VerifyJoinProof(inc, proof)
-	if invitation == "" || !t.Lives(invitation, wallMs) {
+	if invitation == "" || !t.Lives(invitation, wallMs) || t.IsEphemeral(invitation) { // a backup's lease admits no server
 		return Uninvited
-	}
-	if t.IsEphemeral(invitation) {
-		return LetIn
 	}
 	return Invited
 }

@@ -7,7 +7,7 @@ const (
 	// Outsider is a server that may neither vote nor follow. It is known from the node table, or was a member or a guest.
 	Outsider Relation = iota
 	// Guest is a server that takes part in elections without a vote, and may follow if its GuestPass allows that: a new
-	// server, a backup, or a removed member that still runs.
+	// server, or a removed member that still runs.
 	Guest
 	// AddedGuest is a member that first connected as a guest, and has stayed connected. It keeps its GuestPass, because the
 	// record that adds it may not be committed.

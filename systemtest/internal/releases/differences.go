@@ -9,12 +9,13 @@ const (
 	Test   Kind = "test"   // one of the release's own tests
 	Page   Kind = "page"   // a page of the release's manual
 	Metric Kind = "metric" // a name in /metrics or mntr
+	Flag   Kind = "flag"   // a flag, after the words of its command
 )
 
 // Difference is an intended change in behaviour between the last release and today's code.
 type Difference struct {
 	Kind Kind
-	Name string // a regular expression for the names of scripts or metrics; the name of a test or a page
+	Name string // a regular expression for the names of scripts or metrics; the name of a test, a page or a flag
 	// Text is a regular expression. For a script, it matches the output that may differ. For a page, it matches the
 	// commands to skip.
 	Text string
@@ -35,6 +36,8 @@ func Accepted(kind Kind) (found []Difference) {
 // programs, or if users gain by it and the changelog has the upgrade step. Otherwise, fix the code.
 var differences = []Difference{
 	{Test, "TestAJobEncryptsLikeItsLockAtTheServersOfAService", "", "a job no longer compares the user's $ZABKEEPER_SERVERS with its lock's cluster"},
+	{Kind: Flag, Name: "backup create --host", Why: "the command reads only through the client port"},
+	{Kind: Flag, Name: "lead --host", Why: "the command reads only through the client port"},
 }
 
 // Step is an upgrade step of the changelog for Go programs, as an edit of one of the last release's public tests.

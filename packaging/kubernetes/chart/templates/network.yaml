@@ -10,10 +10,12 @@ spec:
     matchLabels: {{- include "labels" $ | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    # Servers and backups may use every port.
+    # Only servers may use every port.
     - from:
         - podSelector:
             matchLabels: {{- include "labels" $ | nindent 14 }}
+    - ports: [{port: client}]
+      from:
         - podSelector:
             matchLabels: {{- include "zabkeeper.backupLabels" $ | nindent 14 }}
     - ports: [{port: client}]
@@ -26,7 +28,7 @@ spec:
       {{- end }}
 {{- if ($.Values.backup).enabled }}
 ---
-# A backup has all data too, and the servers connect to it.
+# A backup has all data too, and needs no incoming connections.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -36,10 +38,6 @@ spec:
   podSelector:
     matchLabels: {{- include "zabkeeper.backupLabels" $ | nindent 6 }}
   policyTypes: [Ingress]
-  ingress:
-    - from:
-        - podSelector:
-            matchLabels: {{- include "labels" $ | nindent 14 }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,0 +1,92 @@
+package backup
+
+import (
+	"net/http"
+	"path"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/testkit/storetest"
+)
+
+func isClaim(r *http.Request) bool {
+	return r.Method == http.MethodPut && path.Base(r.URL.Path) == claimFile
+}
+
+func TestJobsOfOneSecondGetAFolderEach(t *testing.T) {
+	const jobs = 3
+	store := storetest.Start(t)
+	var writes atomic.Int32
+	allHaveListed := make(chan struct{})
+	store.Fail(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPut {
+			if writes.Add(1) == jobs {
+				close(allHaveListed)
+			}
+			<-allHaveListed
+		}
+		return false
+	})
+	h := &history{start: time.Now().Truncate(time.Second)}
+	h.create()
+	var running sync.WaitGroup
+	for range jobs {
+		f, _ := openStore(t, quickRetries)
+		state := h.state(1)
+		running.Go(func() {
+			_, err := f.Add(t.Context(), state)
+			assert.NoError(t, err)
+		})
+	}
+	running.Wait()
+	f, _ := openStore(t, quickRetries)
+	require.Len(t, mustList(t, f), jobs)
+	require.Empty(t, store.Replaced)
+}
+
+func TestStoreWithoutConditionalWrites(t *testing.T) {
+	for status, code := range map[int]string{
+		http.StatusNotImplemented: "NotImplemented",
+		http.StatusBadRequest:     "InvalidArgument",
+		http.StatusForbidden:      "AccessDenied",
+	} {
+		storetest.Start(t).Fail(func(w http.ResponseWriter, r *http.Request) bool {
+			return r.Header.Get("If-None-Match") != "" && storetest.Error(status, code)(w, r)
+		})
+		f, _ := openStore(t, quickRetries)
+		h := &history{start: time.Now().Truncate(time.Second)}
+		h.create()
+		for range 2 {
+			_, err := f.Add(t.Context(), h.state(1))
+			require.NoError(t, err, code)
+		}
+		require.Len(t, mustList(t, f), 2, code)
+	}
+}
+
+func TestOnlyAnOldUnusedClaimIsDeleted(t *testing.T) {
+	store := storetest.Start(t)
+	f, _ := openStore(t, quickRetries)
+	claim := func(name string) string {
+		isOurs, err := f.bucket.claim(t.Context(), name)
+		require.NoError(t, err)
+		require.True(t, isOurs)
+		return path.Join("bucket/folder", name, snapshotDir, claimFile)
+	}
+	old := claim("2020-01-01T00-00-00Z")
+	store.Age(uploadTimeMax)
+	recent := claim("2020-01-01T00-00-01Z")
+	h := &history{start: time.Now().Truncate(time.Second)}
+	h.create()
+	made, err := f.Add(t.Context(), h.state(1))
+	require.NoError(t, err)
+	_, err = f.pruneAfter(t.Context(), made, 1)
+	require.NoError(t, err)
+	require.NotContains(t, store.Objects, old)
+	require.Contains(t, store.Objects, recent)
+}

@@ -133,6 +133,8 @@ func TestLeaderWithoutClientsCountsAsLeader(t *testing.T) {
 	require.Error(t, err)
 	require.Contains(t, text, "no server serves clients")
 	require.NotContains(t, text, "no_leader")
+	text, _ = processes.Run("backup", "create", "--server", leader.Client, t.TempDir())
+	require.Contains(t, text, "enforce_auth")
 }
 
 func TestRemovedServerGetsNothingByItsOldRow(t *testing.T) {

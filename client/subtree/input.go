@@ -93,7 +93,7 @@ func (n *input) check() error {
 	case n.Counter != nil && (*n.Counter < 0 || *n.Counter > math.MaxInt32):
 		return fmt.Errorf(`"counter" must be between 0 and %d`, math.MaxInt32)
 	case n.TTLMs < 0 || n.TTLMs > wire.TTLMsMax:
-		return fmt.Errorf(`"ttl_ms" must be between 1 and %d, or 0 for none`, int64(wire.TTLMsMax))
+		return fmt.Errorf(`"ttl_ms" must be between 1 and %d, or 0 for none`, wire.TTLMsMax)
 	}
 	for _, text := range n.ACL {
 		entry, err := wire.ParseACL(text)

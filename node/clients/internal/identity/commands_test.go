@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
@@ -30,4 +31,17 @@ func TestGovernIgnoresOwnersUnderRulesInForce(t *testing.T) {
 		err = authorizer.AuthorizeAdminOrRootOwner(auth.Copy, "digest", []byte("app:secret"), &auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", wire.PermRead)
 		require.ErrorIs(t, err, want)
 	}
+}
+
+func TestAnAddressGetsNoSnapshotFromServersWithKeys(t *testing.T) {
+	providers, err := auth.New(auth.Options{})
+	require.NoError(t, err)
+	log := clientlog.New(new(zerolog.Nop()), new(counters.Counters), func() time.Duration { return 0 })
+	gate := auth.Gate{Logins: providers, Operators: auth.AdminAddresses{netip.MustParsePrefix("10.0.0.1/32")}, PeersNeedKeys: true}
+	authorizer := NewAuthorizer(gate, 0, state.New(replica.NewState()), log, nil)
+	authorize := func(need auth.Action) error {
+		return authorizer.AuthorizeAdminOrRootOwner(need, "digest", []byte("any:one"), &auth.Connection{Address: "10.0.0.1"}, "10.0.0.1:5", wire.PermRead)
+	}
+	require.NoError(t, authorize(auth.Manage))
+	require.ErrorIs(t, authorize(auth.Copy), auth.ErrAddressIsNoKey)
 }

@@ -30,10 +30,11 @@ rolls_back_without_a_question() {
   test "$(leader epoch)" = $((epoch + 1))
 }
 
+# The machine 10.0.0.4 has other uses.
 reports_a_migrated_server() {
-  on 10.0.0.3 'systemd-run --unit zabkeeper-zookeeper sleep 1d'
-  reports "migrated: \['zabkeeper-zookeeper.service'" 10.0.0.3
-  on 10.0.0.3 'systemctl stop zabkeeper-zookeeper'
+  on 10.0.0.4 'systemd-run --unit zabkeeper-zookeeper sleep 1d'
+  reports "migrated: \['zabkeeper-zookeeper.service'" 10.0.0.4
+  on 10.0.0.4 'systemctl stop zabkeeper-zookeeper'
 }
 
 # Server 1 makes the backups, so the runs need no other machine.

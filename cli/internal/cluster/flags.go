@@ -379,7 +379,7 @@ func (f *Flags) encrypt(p profile, byDefault *certificates.Options) error {
 	if !named && byDefault != nil && f.borrowed != nil && !errors.Is(err, fs.ErrPermission) {
 		*f.borrowed = borrowedFiles{file: cmp.Or(o.Certificate, o.Trusted), unusable: err}
 		if err != nil {
-			f.dialer = new(client.Dialer(dialUnverified))
+			f.dialer = new(dialUnverified)
 			return nil
 		}
 	}

@@ -42,7 +42,8 @@ certificate keeps its names and gets new ones from the node table and --host. Ru
 servers and clients use the new files for new connections, after about a second.
 
 If --client names a new client, the sound certificates stay. It renews those that
---if-needed would, and those that expire within 30 days and a quarter of --days.
+--if-needed would, and those that expire within 30 days and a quarter of --days, but
+none that would then expire sooner.
 
 With --if-needed, it makes only the certificates that are missing, lack a name, or
 expire within 30 days (or a quarter of their lifetime, if that is less). Standard output

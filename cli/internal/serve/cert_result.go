@@ -92,7 +92,7 @@ func (r *certRequest) explain(stderr io.Writer, plan certificates.Plan) {
 	case r.IfNeeded:
 		_, _ = fmt.Fprintf(stderr, "all certificates in %s are up to date\n", r.Dir)
 	case plan.OnlyAdds:
-		_, _ = fmt.Fprintf(stderr, "valid until %s; the other certificates need no renewal yet; to renew all, leave out --client\n", end)
+		_, _ = fmt.Fprintf(stderr, "valid until %s; the other certificates were not renewed; to renew all, leave out --client\n", end)
 	default:
 		_, _ = fmt.Fprintf(stderr, "valid until %s; run this command again to renew them\n", end)
 	}

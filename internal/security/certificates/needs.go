@@ -31,8 +31,8 @@ const (
 )
 
 // needsAmong returns the requests whose certificates in dir are missing, lack a name or are due for renewal. It returns an
-// error if Make would replace an authority, or would overwrite a file that Make has not written. A certificate is also due
-// if one with the given lifetime would be due at the same distance from its end.
+// error if Make would replace an authority, or would overwrite a file that Make has not written. If lifetime is not 0,
+// isDueFor judges what is due.
 func needsAmong(dir string, requests []Request, lifetime time.Duration) (needs []Need, err error) {
 	authority, _, err := readAuthority(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -90,10 +90,17 @@ func whyNeeded(file string, hosts []string, authority *x509.Certificate, lifetim
 	if lacking := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(hosts))), isNamed); len(lacking) > 0 {
 		return LacksName, "it was not valid for " + strings.Join(lacking, ", "), nil
 	}
-	if isDue(c) || isDue(&x509.Certificate{NotBefore: c.NotAfter.Add(-lifetime), NotAfter: c.NotAfter}) {
+	if lifetime == 0 && isDue(c) || isDueFor(c, lifetime) {
 		return Expiring, "it was only valid until " + c.NotAfter.Format(time.DateOnly), nil
 	}
 	return "", "", nil
+}
+
+// isDueFor reports whether a certificate should give way to one with the given lifetime. That may have been chosen for a single client,
+// and must not bring the end of the others forward.
+func isDueFor(c *x509.Certificate, lifetime time.Duration) bool {
+	left := time.Until(c.NotAfter)
+	return left < lifetime && (isDue(c) || left < min(renewalWindowMax, lifetime/4))
 }
 
 // AuthorityDue returns when the authority in dir expires, and whether it is time to replace it.

@@ -97,6 +97,16 @@ func TestANewClientDoesNotStopARenewal(t *testing.T) {
 	}
 }
 
+func TestAShortLivedClientShortensNoCertificate(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, Make(dir, backdating/4, []Request{{File: "server-1.pem", Name: "server 1"}})) // due at once
+	for validity, want := range map[time.Duration]int{time.Minute: 1, backdating / 3: 2} {
+		plan, err := Order{Dir: dir, Clients: []string{"guest"}, ClientsNamed: true, Validity: validity}.Plan()
+		require.NoError(t, err)
+		assert.Len(t, plan.Needs, want, validity)
+	}
+}
+
 func TestAClientCannotTakeTheFileOfTheAuthorityOrAServer(t *testing.T) {
 	for _, name := range []string{"ca", "CA", "./ca", "ca-key", "server-1"} {
 		assert.ErrorContains(t, Order{Dir: t.TempDir(), Clients: []string{"app", name}}.Validate(), "choose another name", name)

@@ -26,6 +26,8 @@ func TestKubernetesChartKeepsItsProtections(t *testing.T) {
 		{values{"settings": logins + "[server_tls]\nunified = true\n[x509]\nenabled = true"}, choose},
 		{values{"settings": logins + "[server_tls]\nsecret_file = 'secret'\nenabled = true"}, ""},
 		{values{"settings": logins, "tls": values{"secret": "tls"}}, ""},
+		{values{"settings": logins + "server_tls.unified = true", "tls": values{"secret": "tls"}}, choose},
+		{values{"settings": logins + "tls.unified = true", "tls": values{"secret": "tls"}}, ""},
 		{values{"accessRules": rules}, choose},
 		{values{"accessRules": rules, "networkPolicy": values{"enabled": false}}, ""},
 		{values{"accessRules": rules, "networkPolicy": values{"enabled": true}}, ""},

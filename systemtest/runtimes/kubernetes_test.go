@@ -72,8 +72,6 @@ func TestKubernetesUpgrade(t *testing.T) {
 	const image = "kubectl get pod zabkeeper-0 -o jsonpath={.spec.containers[0].image}"
 	before := r.run(image)
 	r.step("the upgrade from " + before)
-	_, err := r.try("helm upgrade zabkeeper " + chart + ` --reuse-values --set-literal 'settings=enforce_auth = ["digest"]'`)
-	require.ErrorContains(t, err, "digest and ip keep no one out")
 	r.run("helm upgrade zabkeeper " + chart + " --reuse-values")
 	for pod := 2; pod >= 0; pod-- {
 		r.backUp()

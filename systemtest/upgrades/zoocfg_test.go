@@ -1,7 +1,6 @@
 package upgrades_test
 
 import (
-	"bufio"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/process"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/releases"
 	"github.com/zabkeeper/zabkeeper/systemtest/internal/writes"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -109,14 +109,12 @@ func TestUpgradeWithZooCfg(t *testing.T) {
 	writer.Check(connect())
 
 	local.Env = []string{"ZABKEEPER_TOKEN=" + strings.Repeat("0", 32)} // so that it does not invite itself
-	stranger := local.Cmd(processes.Binary, "serve", "--join", local.Client, "--data", t.TempDir())
-	log, err := stranger.StderrPipe()
+	settings := filepath.Join(t.TempDir(), "stranger.toml")
+	require.NoError(t, os.WriteFile(settings, []byte("enforce_auth = ['sasl']\nsasl.users = {app = 'pw'}\n"), 0o600))
+	join := local.Cmd(processes.Binary, "serve", "--join", local.Client, "--config", settings, "--data", t.TempDir())
+	stranger, err := process.Start(join, filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
-	require.NoError(t, stranger.Start())
-	defer func() { _, _ = stranger.Process.Kill(), stranger.Wait() }()
-	lines := bufio.NewScanner(log)
-	for lines.Scan() && !strings.Contains(lines.Text(), "the token is not valid") {
-		t.Log(lines.Text())
-	}
-	require.Contains(t, lines.Text(), "the token is not valid")
+	defer stranger.Kill()
+	defer func() { t.Log(stranger.LogTail()) }()
+	processes.Eventually(t, "the stranger is refused", func() bool { return strings.Contains(stranger.LogTail(), "token is not valid") })
 }

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -130,10 +131,18 @@ func TestHistoryFetchesOnlyWhatItsRangeNeeds(t *testing.T) {
 	address, _, down = meteredRelay(t, s.Addresses()[0], noLimit, segmentBytes)
 	log := background(t, "history", "--server", address, "--auth", pastLogin, "--path", "/")
 	processes.Eventually(t, "the link is stuck", func() bool { return down.bytes.Load() > down.limit })
+	_, stuckAt, err := zk.Get(t.Context(), "/bulk")
+	require.NoError(t, err)
 	replaceLog()
-	s.runCommand("create", "/last")
-	close(down.open)
-	processes.Eventually(t, "the history goes on from a later snapshot", func() bool { return strings.Contains(log(), `path="/last"`) })
+	close(down.open) // on a slow machine, the command has turned to the server's own address by now
+	processes.Eventually(t, "the history goes on from a later snapshot", func() bool {
+		writes := regexp.MustCompile(`path="/bulk" .*zxid=(0x\w+) `).FindAllStringSubmatch(log(), -1)
+		if writes == nil {
+			return false
+		}
+		last, err := strconv.ParseInt(writes[len(writes)-1][1], 0, 64)
+		return err == nil && last > stuckAt.Mzxid
+	})
 	require.Contains(t, log(), "warning: transactions are missing")
 }
 

@@ -92,7 +92,8 @@ var certificateVerdicts = []verdict{
 	}},
 	{name: "no folder tls", flags: createFlag, prepare: removes("tls"), says: "ca.pem is missing. A checkout", never: "replace_ca"},
 	{name: "a renewal without the key", flags: renewFlag, prepare: removes("tls/ca-key.pem"), says: "Nothing was renewed.*no ca-key.pem"},
-	{name: "a CA that has served other machines", hosts: hosts(emptyHost(1)), flags: createFlag,
+	// Every server's certificate is valid for 127.0.0.1, so this host has another address.
+	{name: "a CA that has served other machines", hosts: hosts(emptyHost(4).as(1)), flags: createFlag,
 		says: "(?s)server-1.pem was made for 192.0.2.1.*the answer was not yes", prepare: func(c *recordedCluster) {
 			c.remove("tls")
 			c.makeCertificates("tls", "192.0.2.", 1)

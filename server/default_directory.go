@@ -119,6 +119,6 @@ func checkNoDataBelowWorkingDirectory(data string) error {
 	return config.Problems{{
 		Value: data,
 		What:  fmt.Sprintf("this means %s, but an earlier version has put the server's data in %s", meant, earlier),
-		Fix:   "name that directory in the settings, and likewise the one of dataLogDir",
+		Fix:   fmt.Sprintf("name %s in the settings, and do likewise for dataLogDir", filepath.ToSlash(earlier)),
 	}}
 }

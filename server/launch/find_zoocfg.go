@@ -125,7 +125,8 @@ func (r *envLoader) applyZOOCFGVariable(s Startup, dir, named string) (Startup, 
 		return s, nil
 	}
 	if os.Getenv("ZOOCFG") == "" {
-		return s, &dataLeftBehindError{by: "ZOOCFG", chosen: named, withData: defaultFile, fix: "remove ZOOCFG from the shell files, or give both files the same dataDir"}
+		return s, &dataLeftBehindError{by: "ZOOCFG", chosen: named, withData: defaultFile,
+			fix: "remove ZOOCFG from the shell files, or copy the dataDir of zoo.cfg into " + filepath.Base(named)}
 	}
 	// Setting ZOOCFG in the environment is the usual way to run a second server beside a running one. Such a second
 	// server has no data at first, so follow ZOOCFG here.

@@ -187,6 +187,18 @@ func TestZooCfgOfTheShellFilesLeavesNoDataBehind(t *testing.T) {
 	require.Equal(t, "open in data", describe(linkIn(home, "start").resolveStartup(t.Context())))
 }
 
+// TestCheckFindsDataInAnImagesDirectory: early versions obeyed an image's variables, although there was a zoo.cfg.
+func TestCheckFindsDataInAnImagesDirectory(t *testing.T) {
+	home := install(t, "0.4.0", map[string]string{"conf/zoo.cfg": "clientPort=2181\ndataDir=HOME/other\n", "data/zoo.cfg": ""})
+	t.Setenv("ZOO_DATA_DIR", home+"/data")
+	_, _, err := predictLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
+	require.ErrorContains(t, err, "has kept its data in "+home+"/data")
+
+	require.NoError(t, os.WriteFile(home+"/conf/zoo.cfg", []byte("clientPort=2181\ndataDir="+home+"/data\n"), 0o600))
+	_, _, err = predictLaunch(t.Context(), home+"/conf/zoo.cfg", io.Discard)
+	require.NoError(t, err)
+}
+
 // TestSecondServerByZooCfg: versions up to 0.4.0 ignored the variable, so it may lead away from the only server's data.
 func TestSecondServerByZooCfg(t *testing.T) {
 	home := install(t, "0.4.0", map[string]string{"bin/zkEnv.sh": usualZkEnv, "conf/second.cfg": "clientPort=2182\ndataDir=HOME/other\n"})

@@ -42,7 +42,7 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	if _, ok := chart(s, results); ok {
 		fmt.Fprintf(b, "![%s](benchmarks/%s.svg)\n\n", s.title, s.chart)
 	}
-	if runs := takeCommonRuns(table[1:]); runs != "" {
+	if runs := takeCommonRuns(table[1:]); runs != "" && runs != usualRuns(results) {
 		fmt.Fprintf(b, "Runs: %s.\n\n", runs)
 	}
 	lines := make([]string, len(table)+1)
@@ -72,11 +72,11 @@ func takeCommonRuns(table [][]string) string {
 	return runs
 }
 
-// runsOf says how many runs a row has, and whether they are from another machine. It names their commit only if that
-// differs from the commit of most rows.
+// runsOf says how many runs a row has, and whether they are from another machine. It names their commit if the page
+// has several.
 func runsOf(s *summary, results *report) string {
 	text := strconv.Itoa(s.Runs)
-	if s.Commit != usualCommit(results) {
+	if len(commits(results)) > 1 {
 		text += fmt.Sprintf(" of commit `%s`", s.Commit)
 	}
 	if s.Machine != "" {
@@ -85,14 +85,10 @@ func runsOf(s *summary, results *report) string {
 	return text
 }
 
-// usualRuns returns the description of the runs (see runsOf) that most rows share. The page states it once, and the
-// tables name only the exceptions.
+// usualRuns returns the description of the runs (see runsOf) that most rows share. The page states it once. A table
+// with other runs names them in every row, because a blank cell would read as "the same as above".
 func usualRuns(results *report) string {
 	return mostCommon(results.Rows, func(s *summary) string { return runsOf(s, results) })
-}
-
-func usualCommit(results *report) string {
-	return mostCommon(results.Rows, func(s *summary) string { return s.Commit })
 }
 
 // mostCommon returns the value of a property that most rows have.
@@ -113,11 +109,7 @@ func cells(r *tableRow, s *summary, results *report) []string {
 	for _, peer := range peerNames {
 		list = append(list, figureCell(r, s, peer))
 	}
-	runs := runsOf(s, results)
-	if runs == usualRuns(results) {
-		runs = ""
-	}
-	return append(list, ratioCell(r, s, zooKeeper), ratioCell(r, s, floor), runs)
+	return append(list, ratioCell(r, s, zooKeeper), ratioCell(r, s, floor), runsOf(s, results))
 }
 
 func figureCell(r *tableRow, s *summary, peer string) string {
@@ -188,11 +180,7 @@ func writeConditions(b *strings.Builder, results *report) {
 		b.WriteString("`floor` is a program that only orders writes, syncs them on three members, and answers: what no " +
 			"replicated server can avoid.\n")
 	}
-	usual := usualRuns(results)
-	if len(commits(results)) > 1 {
-		usual += fmt.Sprintf(", of commit `%s`", usualCommit(results))
-	}
-	fmt.Fprintf(b, methodText, 100*margin, usual)
+	fmt.Fprintf(b, methodText, 100*margin, usualRuns(results))
 	for _, commit := range commits(results) {
 		writeCommit(b, commit, results.Runs)
 	}

@@ -43,7 +43,7 @@ func TestMarkdown(t *testing.T) {
 	text := markdown(sample(), map[string]string{"set-p99": "Batches wait for the sync."})
 	for _, want := range []string{
 		"|  | zabkeeper | ZooKeeper | to ZooKeeper | runs |\n|---|---|---|---|---|\n",
-		"| set 50x10 | 200,000/s<br>(100,000–300,000) | 20,000/s<br>(10,000–30,000) | 10x |  |\n",
+		"| set 50x10 | 200,000/s<br>(100,000–300,000) | 20,000/s<br>(10,000–30,000) | 10x | 3 |\n",
 		"| set 50x10, p99 | 10.0 ms | 8.0 ms | 1.2x |\n",
 		"| get 50x10 | 1,000,000/s | failed |  | 1 |\n",
 		"- **set 50x10, p99**: zabkeeper is behind ZooKeeper. Batches wait for the sync.\n",

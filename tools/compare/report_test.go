@@ -179,7 +179,7 @@ func TestKeptRunsNameTheirMachine(t *testing.T) {
 	now.mergeEarlier(earlier)
 	now.summarize()
 	text := markdown(now, nil)
-	require.Contains(t, text, "number of runs is 3 on an earlier machine, of commit `abc`.")
+	require.Contains(t, text, "number of runs is 3 of commit `abc` on an earlier machine.")
 	require.Contains(t, text, "The earlier machine: "+first.String())
 	require.Contains(t, text, "| get 50x10 | 5/s |  |  | 1 of commit `new` |\n")
 }

@@ -1,7 +1,7 @@
 // Package backup makes the backups of a cluster, deletes old ones, and reads them back, also as of an earlier time.
 //
 //   - A Job adds backups once or on a schedule, and a Continuous also archives every transaction. Both take them from a
-//     Source, which is a running copy of the cluster.
+//     Source, which reads the cluster through its client ports.
 //   - retention.go decides which old backups they delete.
 //   - Read returns a state, and a Restore checks that it may replace a cluster's.
 //   - Package copies verifies backups and data directories, and compares them.

@@ -14,7 +14,7 @@ import (
 
 var (
 	// ErrUnsupported says that the servers do not have the request.
-	ErrUnsupported = errors.New("the servers cannot send their data through the client port: they run ZooKeeper, or zabkeeper 0.17.0 or earlier")
+	ErrUnsupported = errors.New("the servers cannot send their data through the client port; they probably run ZooKeeper")
 	// ErrRemoved says that no server within reach has a snapshot, or the records after a position. A later snapshot helps.
 	ErrRemoved = errors.New("the servers no longer have the data that was being copied")
 	// ErrOtherHistory says that the servers' records do not continue those that were read before.

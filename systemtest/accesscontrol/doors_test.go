@@ -59,8 +59,8 @@ var (
 		{"admin port: every route of the web page", []int{adminPort}, (*house).tryPage, "", ""},
 		{"admin port: every command", []int{adminPort}, (*house).tryCommands, doorTop, inMetrics},
 		{"metrics port: metrics and probes", []int{metricsPort}, (*house).tryMetrics, doorTop, inMetrics},
-		{"ports for servers: `backup create`", serverPorts, (*house).tryBackup, "", ""},
-		{"the same: a server that lists itself", serverPorts, (*house).tryFollowing, "", ""},
+		{"client port: `backup create`", clientPorts, (*house).tryBackup, "", ""},
+		{"ports for servers: a server that lists itself", serverPorts, (*house).tryFollowing, "", ""},
 	}
 )
 

@@ -73,7 +73,9 @@ var ways = []way{
 	}},
 }
 
-var unprotected = way{configure: func(h *house) []string { return h.withTOML("join_without_token = true\n" + tomlBasics + tomlPorts) }}
+var unprotected = way{configure: func(h *house) []string {
+	return h.withTOML("join_without_token = true\noperators = ['" + h.strangerHost + "']\n" + tomlBasics + tomlPorts)
+}}
 
 // house is a server in a network namespace of its own, with znodes whose ACLs are open.
 type house struct {

@@ -25,7 +25,7 @@ type comparison struct {
 // withOperatorsFacts adds what the servers tell only an operator. For other users it changes nothing.
 func (s *statusSource) withOperatorsFacts(ctx context.Context, servers []diagnosis.Server) []diagnosis.Server {
 	hasOthers := slices.ContainsFunc(servers, func(s diagnosis.Server) bool { return s.Self != nil && len(s.Self.Members) > 1 })
-	if hasOthers && time.Since(s.compared.at) >= compareEvery {
+	if hasOthers && !slices.ContainsFunc(servers, hangs) && time.Since(s.compared.at) >= compareEvery {
 		s.compared.rows = nil
 		if answer, err := s.askAsOperator(ctx, servers, top.OpSettings); err == nil {
 			s.compared.rows = answer.Settings
@@ -34,6 +34,11 @@ func (s *statusSource) withOperatorsFacts(ctx context.Context, servers []diagnos
 	}
 	diagnosis.NoteOtherLogins(servers, s.compared.rows)
 	return s.nameQuotas(ctx, servers)
+}
+
+// hangs reports whether a server accepts connections, but has not answered. A comparison would wait for it once more.
+func hangs(s diagnosis.Server) bool {
+	return s.Failure != nil && s.Failure.Code == diagnosis.NoAnswer && !s.NoConnection
 }
 
 // askAsOperator sends a request whose refusal no server logs.

@@ -128,5 +128,9 @@ func ContainerHealthTarget() (HealthTarget, error) {
 			return HealthTarget{}, fmt.Errorf("become user %d, who owns %s: %w", c.User, s.zoocfg, err)
 		}
 	}
-	return s.healthTarget()
+	t, err := s.healthTarget()
+	if err != nil { // as after a bad renewal; an unhealthy container may be restarted, and this server could then not start
+		return s.targetWithoutFiles(err)
+	}
+	return t, nil
 }

@@ -17,11 +17,13 @@ import (
 type HealthTarget struct {
 	Address string
 	Dialer  client.Dialer // nil unless the port accepts only TLS
-	// AsClient is set if this user cannot use the server's settings. The dialer then has the certificate
+	// AsClient is set if this user may not read the server's settings. The dialer then has the certificate
 	// that CLIENT_JVMFLAGS names, or none, instead of the server's own.
 	AsClient bool
 	// ClientDialer has the certificate that CLIENT_JVMFLAGS names, for a port that refuses the server's own. It may be nil.
 	ClientDialer client.Dialer
+	// Unusable says why the server's files cannot be used. The server may run all the same, with what it has read earlier.
+	Unusable error
 }
 
 func (s Startup) healthTarget() (t HealthTarget, err error) {
@@ -30,6 +32,20 @@ func (s Startup) healthTarget() (t HealthTarget, err error) {
 		t.Address, t.Dialer, err = p.ProbeTarget()
 	}
 	return t, err
+}
+
+// targetWithoutFiles needs only the port in the zoo.cfg, for a check that cannot use the other files. It returns the cause
+// if the zoo.cfg has no port.
+func (s Startup) targetWithoutFiles(cause error) (HealthTarget, error) {
+	address, onlyTLS := config.ClientAddress(s.zoocfg, resolver.ThisHost()...)
+	if address == "" {
+		return HealthTarget{}, cause
+	}
+	t := HealthTarget{Address: address, Unusable: cause}
+	if onlyTLS { // the server is on this machine, and is sent no secrets
+		t.Dialer = (&tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}}).DialContext
+	}
+	return t, nil
 }
 
 // StatusTarget returns where the command 'status' asks the server. A monitoring user may be unable to read myid, passwords
@@ -42,15 +58,13 @@ func (s *Script) StatusTarget() (HealthTarget, error) {
 		}
 		return t, nil
 	}
-	address, onlyTLS := config.ClientAddress(s.zoocfg, resolver.ThisHost()...)
-	if address == "" {
+	if t, err = s.targetWithoutFiles(err); err != nil {
 		return HealthTarget{}, err
 	}
-	if !errors.Is(err, fs.ErrPermission) {
-		s.printWarning(err.Error())
+	if t.AsClient = errors.Is(t.Unusable, fs.ErrPermission); t.AsClient {
+		t.Unusable = nil // the fault is not in the files
 	}
-	t = HealthTarget{Address: address, AsClient: true}
-	if !onlyTLS {
+	if t.Dialer == nil {
 		return t, nil
 	}
 	if t.Dialer, err = s.clientDialer(); err != nil {

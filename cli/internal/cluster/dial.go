@@ -368,10 +368,16 @@ func mayBeStarting(servers []string, causes map[string]error) bool {
 // isHopeless reports whether no server listens for clients at an address, or TLS with it is impossible.
 func isHopeless(err error) bool {
 	var untrusted *tls.CertificateVerificationError
-	if op, isOp := errors.AsType[*net.OpError](err); errors.As(err, &untrusted) || isOp && op.Op == "remote error" {
+	if errors.As(err, &untrusted) || isTLSAlert(err) {
 		return true
 	}
 	return errors.Is(err, errOtherPort) || errors.Is(err, errOmits) || remote.MayBeStarting(err)
+}
+
+// isTLSAlert reports whether the other end has refused the handshake.
+func isTLSAlert(err error) bool {
+	op, isOp := errors.AsType[*net.OpError](err)
+	return isOp && op.Op == "remote error"
 }
 
 // Reason returns in a few words why a connection could not be made.

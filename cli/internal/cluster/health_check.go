@@ -50,7 +50,13 @@ func (f *Flags) FindForHealthCheck(ctx context.Context, args []string) (_ *Clust
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	refusal := c.refusalOfCertificate(ctx)
-	if cause := cmp.Or(borrowed.unusable, refusal); cause != nil {
+	if _, isServers := errors.AsType[*tls.CertificateVerificationError](refusal); isServers {
+		// The client port takes a renewal that the ports between servers reject. The clients may trust it, and have their sessions.
+		warning = wording.PrintableLine("clients may refuse this server's certificate: " + Reason(refusal) +
+			"; correct that before the server restarts, see 'zabkeeper config check'")
+		c.Dialer = dialUnverified
+		refusal = c.refusalOfCertificate(ctx)
+	} else if cause := cmp.Or(borrowed.unusable, refusal); cause != nil {
 		warning = wording.PrintableLine(fmt.Sprintf("this command cannot use the server's %s: %s; "+
 			"correct that before the server restarts, see 'zabkeeper config check'", borrowed.file, Reason(cause)))
 	}
@@ -64,10 +70,10 @@ func (f *Flags) FindForHealthCheck(ctx context.Context, args []string) (_ *Clust
 	return c, chosen, warning, nil
 }
 
-// refusalOfCertificate returns an error only if the first server speaks TLS, and ends a connection with this command's certificate.
+// refusalOfCertificate returns an error only if the first server speaks TLS, and one end refuses the other's certificate.
 func (c *Cluster) refusalOfCertificate(ctx context.Context) error {
 	_, err := c.Asker().Word(ctx, c.Servers[0], "srvr")
-	if _, isServers := errors.AsType[*tls.CertificateVerificationError](err); err == nil || isServers || remote.Mute(err) {
+	if err == nil || remote.Mute(err) {
 		return nil
 	}
 	if speaks, _ := remote.PortSpeaksTLS(ctx, c.Servers[0]); !speaks {

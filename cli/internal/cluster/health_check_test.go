@@ -63,3 +63,23 @@ func TestHealthCheckAfterABadRenewal(t *testing.T) {
 	c, _ = find(damaged)
 	require.ErrorContains(t, c.Probe(t.Context(), io.Discard), RoleDown)
 }
+
+func TestHealthCheckOfAServerThatItCannotVerify(t *testing.T) {
+	own, foreign := t.TempDir(), t.TempDir()
+	for _, dir := range []string{own, foreign} {
+		require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own", Hosts: []string{"127.0.0.1"}}}))
+	}
+	files := certificates.Options{Certificate: filepath.Join(foreign, "own.pem"), Trusted: filepath.Join(own, certificates.AuthorityFile)}
+	address := []string{serveWithCertificates(t, files).Addr().String()}
+
+	borrowing := Flags{Defaults: Defaults{TLS: &files}}
+	c, _, warning, err := borrowing.FindForHealthCheck(t.Context(), address)
+	require.NoError(t, err)
+	require.Nil(t, c, "the server runs, and nothing more can be asked")
+	require.Contains(t, warning, "unknown authority")
+
+	named := Flags{Defaults: Defaults{TLS: &files}, ca: files.Trusted}
+	c, _, _, err = named.FindForHealthCheck(t.Context(), address)
+	require.NoError(t, err)
+	require.ErrorContains(t, c.Probe(t.Context(), io.Discard), "unknown authority")
+}

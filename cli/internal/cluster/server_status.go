@@ -79,14 +79,9 @@ const probeTimeout = 5 * time.Second
 // Probe prints the role of the first server in c.Servers. It returns an error instead if that server is down or reports
 // that it is not serving. If the address is a wildcard such as 0.0.0.0, Probe connects to localhost.
 func (c *Cluster) Probe(ctx context.Context, out io.Writer) error {
-	address := c.Servers[0]
-	if isWildcard(address) {
-		_, port, _ := net.SplitHostPort(address) // isWildcard has split it
-		address = net.JoinHostPort("localhost", port)
-	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	servers := []ServerStatus{{Address: address}}
+	servers := []ServerStatus{{Address: c.probedAddress()}}
 	askServers(ctx, remote.Asker{Dial: c.Dialer, Timeout: probeTimeout}, servers)
 	// Every other role passes the probe. In particular, a server whose tree is being replaced must not be restarted.
 	if s := &servers[0]; s.Role == RoleDown || s.Role == string(diagnosis.NotServing) {
@@ -94,4 +89,19 @@ func (c *Cluster) Probe(ctx context.Context, out io.Writer) error {
 	}
 	_, err := fmt.Fprintf(out, "Mode: %s\n", wording.PrintableLine(servers[0].Role))
 	return err
+}
+
+func (c *Cluster) probedAddress() string {
+	address := c.Servers[0]
+	if !isWildcard(address) {
+		return address
+	}
+	_, port, _ := net.SplitHostPort(address) // isWildcard has split it
+	return net.JoinHostPort("localhost", port)
+}
+
+// SendsTLSAlert reports whether the server that Probe asks runs, but refuses this command's certificate, or the lack of one.
+func (c *Cluster) SendsTLSAlert(ctx context.Context) bool {
+	_, err := remote.Asker{Dial: c.Dialer, Timeout: wordTimeout}.Word(ctx, c.probedAddress(), "srvr")
+	return isTLSAlert(err)
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -131,13 +130,16 @@ func stopScript(script *launch.Script, env *cluster.Environment) error {
 
 // probe prints the mode of a server on this machine.
 func probe(ctx context.Context, target launch.HealthTarget, env *cluster.Environment) error {
+	if target.Unusable != nil {
+		_, _ = fmt.Fprintln(env.Stderr, "warning:", target.Unusable)
+	}
 	own := cluster.Cluster{Servers: []string{target.Address}, Dialer: target.Dialer}
 	err := own.Probe(ctx, env.Stdout)
 	switch {
 	case err == nil || target.Dialer == nil:
 	case target.AsClient:
 		_, _ = fmt.Fprintln(env.Stderr, "if the server requires a certificate, name one in CLIENT_JVMFLAGS")
-	case strings.Contains(err.Error(), "remote error: tls"):
+	case own.SendsTLSAlert(ctx):
 		if target.ClientDialer != nil {
 			return probe(ctx, launch.HealthTarget{Address: target.Address, Dialer: target.ClientDialer}, env)
 		}

@@ -6,10 +6,13 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
+	"github.com/zabkeeper/zabkeeper/internal/files/textfile"
 	"github.com/zabkeeper/zabkeeper/internal/network/resolver"
 	"github.com/zabkeeper/zabkeeper/internal/network/socket"
 )
@@ -44,11 +47,17 @@ func (f *Flags) FindForHealthCheck(ctx context.Context, args []string) (_ *Clust
 	f.borrowed = borrowed
 	defer func() { f.borrowed = nil }()
 	c, chosen, err := f.FindLocal(ctx, args)
-	if err != nil || borrowed.file == "" {
-		return c, chosen, "", err
+	if err != nil {
+		return nil, chosen, "", err
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	if c.autodetected && c.Dialer == nil {
+		*borrowed = c.encryptDespiteMistake(ctx, InstalledSettings)
+	}
+	if borrowed.file == "" {
+		return c, chosen, "", nil
+	}
 	refusal := c.refusalOfCertificate(ctx)
 	if _, isServers := errors.AsType[*tls.CertificateVerificationError](refusal); isServers {
 		// The client port takes a renewal that the ports between servers reject. The clients may trust it, and have their sessions.
@@ -57,8 +66,9 @@ func (f *Flags) FindForHealthCheck(ctx context.Context, args []string) (_ *Clust
 		c.Dialer = dialUnverified
 		refusal = c.refusalOfCertificate(ctx)
 	} else if cause := cmp.Or(borrowed.unusable, refusal); cause != nil {
+		first, _, _ := strings.Cut(Reason(cause), "\n") // settings may have several mistakes
 		warning = wording.PrintableLine(fmt.Sprintf("this command cannot use the server's %s: %s; "+
-			"correct that before the server restarts, see 'zabkeeper config check'", borrowed.file, Reason(cause)))
+			"correct that before the server restarts, see 'zabkeeper config check'", borrowed.file, first))
 	}
 	if refusal == nil {
 		return c, chosen, warning, nil
@@ -68,6 +78,20 @@ func (f *Flags) FindForHealthCheck(ctx context.Context, args []string) (_ *Clust
 		return nil, chosen, warning, nil
 	}
 	return c, chosen, warning, nil
+}
+
+// encryptDespiteMistake makes c connect without files if the port needs TLS, but the settings cannot say so, as when a certificate
+// that they name is missing.
+func (c *Cluster) encryptDespiteMistake(ctx context.Context, settings string) borrowedFiles {
+	if _, err := textfile.Read(settings); err != nil { // this user knows nothing about the server
+		return borrowedFiles{}
+	}
+	_, err := resolveOwnServer(settings)
+	if err == nil || errors.Is(err, fs.ErrPermission) || !c.Asker().AcceptsOnlyTLS(ctx, c.Servers[0]) {
+		return borrowedFiles{}
+	}
+	c.Dialer = dialUnverified
+	return borrowedFiles{file: settings, unusable: err}
 }
 
 // refusalOfCertificate returns an error only if the first server speaks TLS, and one end refuses the other's certificate.

@@ -83,3 +83,18 @@ func TestHealthCheckOfAServerThatItCannotVerify(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorContains(t, c.Probe(t.Context(), io.Discard), "unknown authority")
 }
+
+func TestHealthCheckWithSettingsThatNameAMissingCertificate(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, certificates.Make(dir, time.Hour, []certificates.Request{{File: "own.pem", Name: "own", Hosts: []string{"127.0.0.1"}}}))
+	own, settings := filepath.Join(dir, "own.pem"), filepath.Join(dir, "server.toml")
+	l := serveWithCertificates(t, certificates.Options{Certificate: own, Trusted: filepath.Join(dir, certificates.AuthorityFile)})
+	c := &Cluster{Servers: []string{l.Addr().String()}}
+	require.Zero(t, c.encryptDespiteMistake(t.Context(), settings), "no server is installed")
+
+	require.NoError(t, os.WriteFile(settings, []byte("[tls]\nrequired = true\ncertificate = 'own.pem'\ntrusted = 'ca.pem'\n"), 0o600))
+	require.NoError(t, os.Remove(own))
+	require.ErrorContains(t, c.encryptDespiteMistake(t.Context(), settings).unusable, own)
+	require.Error(t, c.refusalOfCertificate(t.Context()), "the server wants a certificate")
+	require.NotNil(t, c.Dialer)
+}

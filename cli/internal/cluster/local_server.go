@@ -119,14 +119,7 @@ func (s *ownServer) mayListenAtLocalhost(listening []netip.Addr) bool {
 // readOwnServer returns the server that a settings file describes. It returns false if the file is missing, cannot be
 // read, or would start no server.
 func readOwnServer(settings string) (ownServer, bool) {
-	if _, err := os.Stat(settings); err != nil { // Resolve would notice only after it has decoded the defaults
-		return ownServer{}, false
-	}
-	flags := server.Flags{Settings: settings}
-	if _, err := os.Stat(chartCertificates); err == nil && settings == InstalledSettings {
-		flags.TLS = chartCertificates
-	}
-	plan, err := server.Resolve(flags)
+	plan, err := resolveOwnServer(settings)
 	if err != nil || plan.Table == nil {
 		return ownServer{}, false
 	}
@@ -138,6 +131,17 @@ func readOwnServer(settings string) (ownServer, bool) {
 		address = defaultAddress
 	}
 	return ownServer{address, tls, plan.Table}, true
+}
+
+func resolveOwnServer(settings string) (*server.Plan, error) {
+	if _, err := os.Stat(settings); err != nil { // Resolve would notice only after it has decoded the defaults
+		return nil, err
+	}
+	flags := server.Flags{Settings: settings}
+	if _, err := os.Stat(chartCertificates); err == nil && settings == InstalledSettings {
+		flags.TLS = chartCertificates
+	}
+	return server.Resolve(flags)
 }
 
 // Table returns the node table from which the cluster was found, or nil.

@@ -25,6 +25,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/internal/security/certificates"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/systemtest/processes"
@@ -364,12 +365,12 @@ func TestServersKeysAtAPlainPortGiveOnlyEncryption(t *testing.T) {
 	t.Parallel()
 	certs := newCertManager(t, nil)
 	n := newCluster(t, 1, func(o *Options) {
-		o.PeerKeys, o.DialPeer = certs.Server(), certs.Dial
+		o.PeerKeys, o.DialPeer = certs.PlainPortServer(), certs.Dial
 		o.Auth = auth.Options{X509: true, X509Super: "CN=all"}
 		o.Operators = []netip.Prefix{}
 	}).nodes[0]
 	address := n.ClientAddr().String()
-	for _, dial := range []client.Dialer{nil, certs.Dial} {
+	for _, dial := range []client.Dialer{nil, certs.DialPlainPort} {
 		session := processes.Connect(t, client.Options{Servers: []string{address}, Dialer: dial, Operator: true})
 		ids, err := session.WhoAmI(t.Context())
 		require.NoError(t, err)
@@ -379,7 +380,23 @@ func TestServersKeysAtAPlainPortGiveOnlyEncryption(t *testing.T) {
 		require.ErrorIs(t, err, client.ErrNoAuth)
 	}
 
-	anonymous := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // the server's check is under test
-	_, err := client.Ask(t.Context(), anonymous.DialContext, address, "ruok")
+	anonymous := tls.Dialer{Config: &tls.Config{NextProtos: []string{"zabkeeper-copy"},
+		InsecureSkipVerify: true}} //nolint:gosec // the server's check is under test
+	nc, err := anonymous.DialContext(t.Context(), "tcp", address)
+	require.NoError(t, err, "with TLS 1.3, the refusal comes after the handshake")
+	_, err = client.Ask(t.Context(), func(context.Context, string, string) (net.Conn, error) { return nc, nil }, address, "ruok")
 	require.Error(t, err)
+}
+
+// Commands and the balancer decide by a handshake whether a port is for clients with TLS.
+func TestPlainPortWithServersKeysLooksPlain(t *testing.T) {
+	t.Parallel()
+	certs := newCertManager(t, nil)
+	n := newCluster(t, 1, func(o *Options) { o.PeerKeys, o.DialPeer = certs.PlainPortServer(), certs.Dial }).nodes[0]
+	speaks, err := remote.PortSpeaksTLS(t.Context(), n.ClientAddr().String())
+	require.NoError(t, err)
+	require.False(t, speaks)
+
+	_, err = certs.Dial(t.Context(), "tcp", n.ClientAddr().String())
+	require.ErrorContains(t, err, "does not use TLS on this port", "a client at the wrong port must not get a session without its identity")
 }

@@ -16,6 +16,11 @@ import (
 
 // Dial connects to a server with TLS.
 func (m *Manager) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return m.dial(ctx, network, address, nil)
+}
+
+// dial is Dial, and names these protocols in its hello (ALPN).
+func (m *Manager) dial(ctx context.Context, network, address string, protocols []string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
@@ -25,14 +30,16 @@ func (m *Manager) Dial(ctx context.Context, network, address string) (net.Conn, 
 		return nil, err
 	}
 	host = cmp.Or(m.sharedHost, host)
-	tlsConn := socket.ClientTLS(nc, m.clientFor(host, func(c *x509.Certificate) error {
+	config := m.clientFor(host, func(c *x509.Certificate) error {
 		err := ValidFor(c, host)
 		remoteHost, _, _ := net.SplitHostPort(nc.RemoteAddr().String())
 		if err != nil && m.options.ByAddress && ValidAt(ctx, c, remoteHost) {
 			return nil
 		}
 		return err
-	}))
+	})
+	config.NextProtos = protocols
+	tlsConn := socket.ClientTLS(nc, config)
 	if err := tlsConn.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(explain(address, err), nc.Close())
 	}

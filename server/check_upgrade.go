@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/config"
+	"github.com/zabkeeper/zabkeeper/internal/network/loopback"
 	"github.com/zabkeeper/zabkeeper/storage/vfs"
 )
 
@@ -62,6 +64,13 @@ func (p *Plan) jobsThatNeedAStep(version string) (all config.Problems) {
 	servers, clients := &p.Config.ServerTLS, &p.Config.TLS
 	if p.Config.JoinWithoutToken {
 		warn("join_without_token", "has no login", "first give such a job a login in backup_users")
+	}
+	isRemote := func(network string) bool {
+		address, _, _ := strings.Cut(network, "/")
+		return !loopback.Is(address)
+	}
+	if p.peersNeedKeys() && slices.ContainsFunc(p.Config.Operators, isRemote) {
+		warn("operators", "runs on another machine, and has no login", "first give such a job a login in backup_users")
 	}
 	switch hasTLS := clients.Enabled() && (clients.Required || clients.Unified || clients.RequiredRemotely); {
 	case !servers.Enabled:

@@ -51,7 +51,13 @@ func TestCheckNamesTheStepForBackupJobs(t *testing.T) {
 			secret(c)
 			c.TLS.Certificate, c.TLS.Unified = "server.pem", true
 		}, "--config"},
+		"operators, and no keys": {func(c *config.Config) { c.Operators = []string{"10.0.0.7"} }, ""},
+		"operators, and certificates for all": {func(c *config.Config) {
+			c.Operators = []string{"10.0.0.7"}
+			c.ServerTLS.Enabled, c.TLS.Certificate, c.TLS.RequiredRemotely = true, "server.pem", true
+		}, "backup_users"},
 		"the same certificates for all": {func(c *config.Config) {
+			c.Operators = config.Defaults().Operators
 			c.ServerTLS.Enabled, c.TLS.Certificate, c.TLS.RequiredRemotely = true, "server.pem", true
 		}, ""},
 	} {

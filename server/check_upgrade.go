@@ -62,17 +62,22 @@ func (p *Plan) jobsThatNeedAStep(version string) (all config.Problems) {
 			What: fmt.Sprintf("after the upgrade, a backup job of zabkeeper %s archives nothing if it %s", version, job)})
 	}
 	servers, clients := &p.Config.ServerTLS, &p.Config.TLS
+	hasTLS := clients.Enabled() && (clients.Required || clients.Unified || clients.RequiredRemotely)
+	giveLogin := "first give such a job a login in backup_users"
+	if servers.Enabled && !hasTLS { // the old job must still join, and with such a login it may not invite itself
+		giveLogin = "give the new job a login in backup_users, and leave the old one as it is"
+	}
 	if p.Config.JoinWithoutToken {
-		warn("join_without_token", "has no login", "first give such a job a login in backup_users")
+		warn("join_without_token", "has no login", giveLogin)
 	}
 	isRemote := func(network string) bool {
 		address, _, _ := strings.Cut(network, "/")
 		return !loopback.Is(address)
 	}
 	if p.peersNeedKeys() && slices.ContainsFunc(p.Config.Operators, isRemote) {
-		warn("operators", "runs on another machine, and has no login", "first give such a job a login in backup_users")
+		warn("operators", "runs on another machine, and has no login", giveLogin)
 	}
-	switch hasTLS := clients.Enabled() && (clients.Required || clients.Unified || clients.RequiredRemotely); {
+	switch {
 	case !servers.Enabled:
 	case !hasTLS:
 		warn("server_tls", "uses a client port without TLS", "upgrade one server that does not lead, start the new job with its address, "+

@@ -52,6 +52,10 @@ func TestCheckNamesTheStepForBackupJobs(t *testing.T) {
 			c.TLS.Certificate, c.TLS.Unified = "server.pem", true
 		}, "--config"},
 		"operators, and no keys": {func(c *config.Config) { c.Operators = []string{"10.0.0.7"} }, ""},
+		"operators, and only a secret": {func(c *config.Config) {
+			secret(c)
+			c.Operators = []string{"10.0.0.7"}
+		}, "leave the old one as it is"},
 		"operators, and certificates for all": {func(c *config.Config) {
 			c.Operators = []string{"10.0.0.7"}
 			c.ServerTLS.Enabled, c.TLS.Certificate, c.TLS.RequiredRemotely = true, "server.pem", true

@@ -126,9 +126,3 @@ func TestLinksOfThePackagedManual(t *testing.T) {
 		checkLinks(t, dir, page)
 	}
 }
-
-var (
-	titledBlock = regexp.MustCompile("(?m)^ *```\\w* +title=\"([^\"]+)\"")
-	// unseen matches what GitHub does not show: comments, the first lines of blocks, and the targets of links.
-	unseen = regexp.MustCompile("(?s:<!--.*?-->)|(?m:^ *```.*)|\\]\\([^)]*\\)")
-)

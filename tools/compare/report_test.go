@@ -155,7 +155,7 @@ func TestRunsOfMeasuresThatAreNotTakenAgainAreKept(t *testing.T) {
 	if s, _ := kept.row("get"); s.Medians[zabkeeper] != 5 || s.Failed != nil {
 		t.Errorf("get has runs of both: %+v", s)
 	}
-	for _, want := range []string{"| 10x |  |\n", "| get 50x10 | 5/s |  |  | 1 of commit `new` |\n", "ZooKeeper 3.8"} {
+	for _, want := range []string{"| 10x | 3 of commit `abc` |\n", "| get 50x10 | 5/s |  |  | 1 of commit `new` |\n", "ZooKeeper 3.8"} {
 		if text := markdown(&kept, nil); !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}

@@ -3,8 +3,11 @@ package wire
 // SchemeBackup is the scheme of an auth request that proves a backup's token, which lets the connection send OpCopy.
 const SchemeBackup = "backup"
 
-// CopyBytesMax limits CopyRequest.Bytes. A server may send less.
-const CopyBytesMax = 16 << 20
+// These limit CopyRequest.Bytes. A server may send less.
+const (
+	CopyBytesMax      = 1 << 20  // every server accepts this much
+	CopyLargeBytesMax = 16 << 20 // servers since 0.19.0 accept this much
+)
 
 // CopyPart says what an OpCopy asks for.
 type CopyPart int32
@@ -35,7 +38,7 @@ func (m *CopyRequest) Append(dst []byte) []byte {
 // Decode reads the record.
 func (m *CopyRequest) Decode(r *Reader) {
 	*m = CopyRequest{Part: CopyPart(r.Int()), Zxid: r.Long(), Chain: r.Long(), Offset: r.Long(), Bytes: r.Int()}
-	if m.Part < CopyList || m.Part > CopyTail || m.Zxid < 0 || m.Offset < 0 || m.Bytes < 0 || m.Bytes > CopyBytesMax {
+	if m.Part < CopyList || m.Part > CopyTail || m.Zxid < 0 || m.Offset < 0 || m.Bytes < 0 || m.Bytes > CopyLargeBytesMax {
 		r.Fail()
 	}
 }

@@ -118,9 +118,9 @@ func (c *connection) copy(ctx context.Context, q wire.CopyRequest) (wire.CopyRes
 	}
 	began := time.Now()
 	res, err := c.zk.Copy(ctx, &q)
-	if errors.Is(err, wire.ErrMarshalling) && q.Bytes > oldPieceBytesMax {
+	if errors.Is(err, wire.ErrMarshalling) && q.Bytes > wire.CopyBytesMax {
 		c.pieces.isOld.Store(true)
-		q.Bytes = oldPieceBytesMax
+		q.Bytes = wire.CopyBytesMax
 		res, err = c.zk.Copy(ctx, &q)
 	}
 	if err != nil {

@@ -16,8 +16,6 @@ const (
 	pieceTime = time.Second
 	// pieceGrowthMax keeps one quick reply from being taken for the speed of a link that allows short bursts.
 	pieceGrowthMax = 4
-	// oldPieceBytesMax is the limit of a server of 0.18.0, which refuses a request for more.
-	oldPieceBytesMax = 1 << 20
 )
 
 // pieceSize chooses how much one connection asks for at a time. Each piece costs a round trip, so it grows to what the link carries
@@ -30,7 +28,7 @@ type pieceSize struct {
 func (p *pieceSize) next() int32 {
 	bytes := max(p.bytes.Load(), pieceBytes)
 	if p.isOld.Load() {
-		return min(bytes, oldPieceBytesMax)
+		return min(bytes, wire.CopyBytesMax)
 	}
 	return bytes
 }
@@ -38,7 +36,7 @@ func (p *pieceSize) next() int32 {
 // observe takes note of a reply.
 func (p *pieceSize) observe(asked int32, received int, took time.Duration) {
 	carried := int64(received) * int64(pieceTime) / int64(max(took, time.Microsecond))
-	p.bytes.Store(int32(min(carried, pieceGrowthMax*int64(asked), wire.CopyBytesMax)))
+	p.bytes.Store(int32(min(carried, pieceGrowthMax*int64(asked), wire.CopyLargeBytesMax)))
 }
 
 // bytesIn returns the size of a piece as a request counts it, which for the log is before its compression.

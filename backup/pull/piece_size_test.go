@@ -20,12 +20,12 @@ func TestPiecesFollowTheLink(t *testing.T) {
 		return p.next()
 	}
 	assert.EqualValues(t, pieceBytes, p.next())
-	assert.EqualValues(t, wire.CopyBytesMax, settleAt(100e6))
+	assert.EqualValues(t, wire.CopyLargeBytesMax, settleAt(100e6))
 	assert.InEpsilon(t, 1.8e6, settleAt(2e6), 0.05)
 	assert.EqualValues(t, pieceBytes, settleAt(32e3))
 
 	p.isOld.Store(true)
-	assert.EqualValues(t, oldPieceBytesMax, settleAt(100e6))
+	assert.EqualValues(t, wire.CopyBytesMax, settleAt(100e6))
 }
 
 func TestCompressedLogCountsInFull(t *testing.T) {

@@ -35,7 +35,7 @@ func (s *Service) pieceBytesMax() int32 {
 	if s.unread.Bytes() > s.opt.UnreadBytesMax/4 {
 		return smallPieceBytes
 	}
-	return int32(min(max(s.opt.UnreadBytesMax/share, smallPieceBytes), wire.CopyBytesMax))
+	return int32(min(max(s.opt.UnreadBytesMax/share, smallPieceBytes), wire.CopyLargeBytesMax))
 }
 
 // tailWaitMax is how long a request for wire.CopyTail waits for a record. The connection's later requests wait too.

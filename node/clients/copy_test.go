@@ -114,7 +114,7 @@ func TestUnreadPiecesStayWithinTheMemory(t *testing.T) {
 		frozen.write(wire.XidAuth, wire.OpAuth, (&wire.AuthPacket{Scheme: []byte(wire.SchemeBackup), Auth: []byte("valid")}).Append(nil))
 		srv.settle()
 		frozen.sendSpace = 0
-		frozen.write(1, wire.OpCopy, (&wire.CopyRequest{Part: wire.CopySnapshot, Bytes: wire.CopyBytesMax}).Append(nil))
+		frozen.write(1, wire.OpCopy, (&wire.CopyRequest{Part: wire.CopySnapshot, Bytes: wire.CopyLargeBytesMax}).Append(nil))
 		srv.settle()
 		sizes = append(sizes, bytes)
 	}

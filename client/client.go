@@ -1,11 +1,9 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -95,7 +93,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 		return nil, err
 	}
 	if warning := connectstring.ChrootWarning(c.opt.Servers, c.opt.Chroot); warning != "" {
-		cmp.Or(o.Logger, slog.Default()).Warn(warning, "servers", c.opt.Servers)
+		c.Logger().Warn(warning, "servers", c.opt.Servers)
 	}
 	return c.start(ctx)
 }

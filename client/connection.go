@@ -191,7 +191,7 @@ func (conn *connection) send(b []byte) error {
 // flight then fail with ErrConnectionLoss, because their outcome is unknown.
 func (c *Client) serve(conn *connection) error {
 	c.mu.Lock()
-	c.urgent, c.conn = c.initialRequests(), conn
+	c.urgent, c.conn = c.initialRequests(conn.server), conn
 	c.mu.Unlock()
 	c.leaveUnlistedServer() // SetServers may have been called while this connection was opened
 	state := StateConnected

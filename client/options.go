@@ -78,8 +78,8 @@ type Options struct {
 	// a later step fails. It changes nothing with zabkeeper.
 	StepwiseParents bool
 	// Logger receives the client's warnings, which are about outages, expiries and refused logins. If it is nil, the warnings
-	// go to slog's default logger, unless OnState is set. A warning about a mistake in the options goes to the default
-	// logger even if OnState is set.
+	// go to slog's default logger, unless OnState is set. A warning about a mistake in the options, or about a recipe that
+	// waits for its name, goes to the default logger even if OnState is set.
 	Logger *slog.Logger
 	// Dialer opens connections. Nil means DefaultDialer. A Dialer gets the addresses of Servers as they are. To fail
 	// over between the addresses of one name, it must pass its context on to DefaultDialer.

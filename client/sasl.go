@@ -79,19 +79,41 @@ func (c *Client) logInAgain(conn *connection) error {
 		if err == nil {
 			continue
 		}
-		if isLoginRefused(err) {
-			c.mu.Lock()
-			c.final = ErrAuthFailed
-			c.mu.Unlock()
-		}
+		refused := isLoginRefused(err)
 		// Only a bare code is the server's refusal. A server that requires logins sends the second one.
 		if err == error(ErrAuthFailed) || err == error(ErrAuthRequired) { //nolint:errorlint // see above
 			err = fmt.Errorf("%w; check the user name and the password", errortext.InWords(err))
 		}
-		return fmt.Errorf("login of %q: %w", logins[i].User, errortext.InWords(err))
+		err = fmt.Errorf("login of %q: %w", logins[i].User, errortext.InWords(err))
+		if refused {
+			c.mu.Lock()
+			c.endByRefusal(conn.server, err)
+			c.mu.Unlock()
+		}
+		return err
 	}
 	return nil
 }
+
+// endByRefusal makes a refused login the end of the client. The caller holds c.mu.
+func (c *Client) endByRefusal(server string, reason error) {
+	c.final = ErrAuthFailed
+	if c.hasConnected() { // before that, Dial returns the reason
+		c.final = &refusedLoginError{server, reason}
+	}
+}
+
+// refusedLoginError is an ErrAuthFailed with its cause. Calls and watches get it, and may have nothing to do with logins.
+type refusedLoginError struct {
+	server string
+	reason error
+}
+
+func (e *refusedLoginError) Error() string {
+	return fmt.Sprintf("the client has ended, because it could not log in at %s: %v", e.server, e.reason)
+}
+
+func (*refusedLoginError) Unwrap() error { return ErrAuthFailed }
 
 // saslRequest sends one token and reads the reply itself: the connection has no
 // reader yet.

@@ -32,7 +32,7 @@ func TestRepliesAndPingsAdvanceThePosition(t *testing.T) {
 		c := newWatchingClient()
 		c.sent.push(&request{xid: 1})
 		require.NoError(t, c.receive(wire.ReplyHeader{Xid: xid, Zxid: 20}.Append(nil)))
-		if renewal := c.initialRequests()[0]; !asksForEventsAfter(renewal, 20) {
+		if renewal := c.initialRequests("a:1")[0]; !asksForEventsAfter(renewal, 20) {
 			t.Errorf("after a %s with zxid 20, the renewal is %x", name, renewal.frame)
 		}
 	}
@@ -45,7 +45,7 @@ func TestSeveralPacketsAskForNoReplay(t *testing.T) {
 		path := fmt.Sprintf("/%0999d", i)
 		c.watches.tables[watchData][path] = []*sink{newSink(path, 1)}
 	}
-	for i, renewal := range c.initialRequests() {
+	for i, renewal := range c.initialRequests("a:1") {
 		if !asksForEventsAfter(renewal, 0) {
 			t.Errorf("packet %d asks for events", i)
 		}

@@ -2,9 +2,11 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
@@ -228,13 +230,13 @@ func (r *registry) batches(relativeZxid int64) []wire.SetWatches {
 
 // initialRequests returns the requests that start every new connection: credentials, then watches.
 // The caller holds c.mu.
-func (c *Client) initialRequests() []*request {
+func (c *Client) initialRequests(server string) []*request {
 	var requests []*request
 	for _, a := range c.credentials {
 		req := c.newAuthRequest(a)
 		req.onFinish = func(_ []byte, err error) {
 			if errors.Is(err, ErrAuthFailed) && c.final == nil {
-				c.final = ErrAuthFailed
+				c.endByRefusal(server, fmt.Errorf("scheme %s: %w; check that the server accepts this scheme", a.scheme, errortext.InWords(err)))
 			}
 		}
 		requests = append(requests, c.finishFrame(req))

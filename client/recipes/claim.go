@@ -72,11 +72,6 @@ func lossIn(err error) error {
 	return nil
 }
 
-// isGone reports whether a request has failed because its znode was deleted, even if another one has the same name now.
-func isGone(err error) bool {
-	return errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNodeReplaced)
-}
-
 // lostClaimError matches ErrLost, whatever the reason for the loss was. It also matches that reason.
 type lostClaimError struct {
 	entry string
@@ -180,10 +175,8 @@ func (z *claimZnode) findOwn(ctx context.Context) (client.Stat, error) {
 	return stat, err
 }
 
-// ifOwn calls the function 'write' if the znode belongs to this attempt. That function must begin its transaction by
-// calling 'guard', which makes the transaction fail if the znode has been replaced in the meantime. ZooKeeper has no
-// such condition, so with ZooKeeper the guard adds nothing.
-func (z *claimZnode) ifOwn(ctx context.Context, write func(guard func(*client.Ops) *client.Ops) error) error {
+// ifOwn calls the function 'write' as unlessReplaced does, if the znode belongs to this attempt.
+func (z *claimZnode) ifOwn(ctx context.Context, write func(guard *client.Ops) error) error {
 	if err := syncPath(ctx, z.c, z.path); err != nil {
 		return err
 	}
@@ -191,19 +184,13 @@ func (z *claimZnode) ifOwn(ctx context.Context, write func(guard func(*client.Op
 	if err != nil {
 		return err
 	}
-	err = write(func(ops *client.Ops) *client.Ops { return ops.CheckCzxid(z.path, stat.Czxid, client.AnyVersion) })
-	if errors.Is(err, client.ErrUnsupported) {
-		err = write(func(ops *client.Ops) *client.Ops { return ops })
-	}
-	return err
+	return unlessReplaced(z.path, stat.Czxid, write)
 }
 
 // removeWithEntry deletes the znode and its entry together, exactly once.
 func (z *claimZnode) removeWithEntry(ctx context.Context) error {
-	write := newOnce(z.c, wire.Parent(z.entry))
-	err := z.ifOwn(ctx, func(guard func(*client.Ops) *client.Ops) error {
-		return write.do(ctx, func(ops *client.Ops) { z.deleteBoth(guard(ops)) })
-	})
+	write := newOnce(z.c, wire.Parent(z.entry), queueWriters)
+	err := z.ifOwn(ctx, func(guard *client.Ops) error { return write.do(ctx, z.deleteBoth(guard)) })
 	// A queue must be able to shrink, even if it has no space to grow.
 	if err != nil && write.markerRefused {
 		return z.removeWithoutMarker(ctx, write.replyLost)
@@ -219,8 +206,8 @@ func (z *claimZnode) deleteBoth(ops *client.Ops) *client.Ops {
 // deletion has not happened, and is sent again. If it is gone, nothing tells who has deleted it, so the error is ErrUnknown.
 func (z *claimZnode) removeWithoutMarker(ctx context.Context, replyLost bool) error {
 	err := retryWhileUnknown(func() error {
-		return z.ifOwn(ctx, func(guard func(*client.Ops) *client.Ops) error {
-			_, err := z.c.Multi(ctx, z.deleteBoth(guard(new(client.Ops))))
+		return z.ifOwn(ctx, func(guard *client.Ops) error {
+			_, err := z.c.Multi(ctx, z.deleteBoth(guard))
 			replyLost = replyLost || err != nil && mayHaveHappened(err)
 			return err
 		})
@@ -234,8 +221,7 @@ func (z *claimZnode) removeWithoutMarker(ctx context.Context, replyLost bool) er
 	return fmt.Errorf("%w: %w", ErrUnknown, clearNotSent(err, true))
 }
 
-// remove deletes the znode if it belongs to this attempt. After a lost reply it checks the owner again, because the
-// next worker may have claimed the entry by then.
+// remove deletes the znode if it belongs to this attempt.
 func (z *claimZnode) remove(ctx context.Context) error {
 	z.mu.Lock()
 	acknowledged := z.acknowledged
@@ -243,14 +229,5 @@ func (z *claimZnode) remove(ctx context.Context) error {
 	if acknowledged {
 		return nil
 	}
-	err := retryWhileUnknown(func() error {
-		return z.ifOwn(ctx, func(guard func(*client.Ops) *client.Ops) error {
-			_, err := z.c.Multi(ctx, guard(new(client.Ops)).Delete(z.path, client.AnyVersion))
-			return err
-		})
-	})
-	if isGone(err) {
-		return nil
-	}
-	return err
+	return removeOwn(ctx, z.c, z.path, func(data []byte, _ client.Stat) bool { return string(data) == z.id })
 }

@@ -154,7 +154,7 @@ func (q *contender) waitForTurn(ctx context.Context) error {
 		if err != nil || len(ahead) == 0 {
 			return err
 		}
-		_, _, gone, err := getW(ctx, q.c, zpath.Child(q.path, ahead[len(ahead)-1].name))
+		_, _, gone, err := watchContender(ctx, q.c, q.path, ahead[len(ahead)-1].name)
 		if errors.Is(err, client.ErrNoNode) {
 			continue
 		}

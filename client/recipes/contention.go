@@ -1,8 +1,11 @@
 package recipes
 
 import (
+	"context"
 	"math/rand/v2"
 	"time"
+
+	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 const (
@@ -15,9 +18,27 @@ const (
 	claimWindowGrowth = 4
 	// listingCost is the number of round trips that a new listing of the queue takes. A claim takes one.
 	listingCost = 2
-	// claimPauseMax limits how long a Take leaves a free entry to other workers.
-	claimPauseMax = 500 * time.Millisecond
+	// lossPauseMax limits how long a call that has lost to its competitors lets them go first.
+	lossPauseMax = 500 * time.Millisecond
+	// lossPauseGrowth is the factor by which a lost transaction lengthens a backoff.
+	lossPauseGrowth = 4
 )
+
+// backoff paces one call that competes with others for the same znode. A lost attempt may be a transaction, so the call pauses after each
+// loss, and longer after each one that has cost a transaction (design note "Competing workers spread out").
+type backoff struct{ length time.Duration }
+
+// lengthen records a lost transaction, whose attempt began at this time.
+func (b *backoff) lengthen(began time.Time) {
+	b.length = min(lossPauseGrowth*max(b.length, time.Since(began), time.Millisecond), lossPauseMax)
+}
+
+func (b *backoff) pause(ctx context.Context) error {
+	if !wait.For(b.length/2+rand.N(b.length/2+1), ctx.Done()) {
+		return ctx.Err()
+	}
+	return nil
+}
 
 // contention is what one call of LockingQueue.Take has learned about its competitors. Every lost claim is a transaction,
 // so workers that collide spread out over the entries, and idle ones leave a new entry to a few of them (design note
@@ -38,7 +59,7 @@ func (c *contention) lose(claims int, took time.Duration) {
 	// Each open claim stands for a worker that will soon compete too.
 	c.width = min(max(claimWindowGrowth*c.width, claims, claimWindowMin), claimWindowMax)
 	c.competitors = max(c.competitors, claims, 1)
-	c.pauseMax = min(2*(listingCost+1)*took, claimPauseMax)
+	c.pauseMax = min(2*(listingCost+1)*took, lossPauseMax)
 }
 
 // limitTo records that a listing has reached the next priority after so many free entries. A wider

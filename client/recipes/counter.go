@@ -17,7 +17,7 @@ var ErrNotANumber = errors.New("not a number")
 //
 // Guarantees: every Add counts exactly once, even if replies are lost. If all deltas are
 // positive, no two Adds return the same value. An Add that fails has not counted, unless
-// its error is ErrUnknown.
+// its error is ErrUnknown. An Add handles conflicts as Update does.
 type Counter struct {
 	c    *client.Client
 	path string

@@ -17,10 +17,10 @@
 //     Without it they return client.ErrSessionExpired. client.DialService sets that option.
 //   - Missing parents are created as persistent znodes. If more than eight paths that recipes have
 //     created for ephemeral znodes lie idle below one parent, the least recently used ones are
-//     deleted. A path in which a program has stored data, an ACL or a znode stays.
-//   - All znodes get the client's default ACL (client.Options.DefaultACL), except the parent of all rooms.
+//     deleted. A path in which a program has stored data, an ACL or a znode stays, and so do the parents that Register creates.
+//   - All znodes get the client's default ACL (client.Options.DefaultACL), except the parents of rooms and of markers.
 //   - Queues, counters and Update create short-lived markers beside their path, below PATH-__once__. That takes
-//     space in a quota, and the permission to create children of the path's parent.
+//     space in a quota, and the permission to create children of the path's parent. The markers' parent admits all writers of the path.
 //   - Znodes are named as in kazoo (Room and Shards have no counterpart there), so programs that
 //     use kazoo can take part on the same paths.
 //

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/zabkeeper/zabkeeper/client"
-	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
 )
 
 // Election elects one of the participants as the leader. It is compatible with kazoo's
@@ -75,7 +74,7 @@ func (e *Election) leader(ctx context.Context) (Leader, watch, error) {
 		if err != nil {
 			return Leader{}, watch{}, err
 		}
-		data, stat, gone, err := getW(ctx, c, zpath.Child(path, queue[0].name))
+		data, stat, gone, err := watchContender(ctx, c, path, queue[0].name)
 		if !errors.Is(err, client.ErrNoNode) {
 			return Leader{string(data), stat.Czxid}, gone, err
 		}

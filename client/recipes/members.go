@@ -18,11 +18,15 @@ import (
 // has ended, or why the servers refuse the read.
 func Members(ctx context.Context, c *client.Client, dir string) iter.Seq2[[]Node, error] {
 	return func(yield func([]Node, error) bool) {
-		cache := NewCache(c, dir)
+		var members []Node // kept sorted, so that a change costs only the caller's copy
 		due := true
-		changed := func(change Change) { due = due || wire.Parent(change.Path) == dir && !holdsMarkers(change.Node) }
-		err := cache.run(ctx, changed, func() error {
-			if due && !yield(slices.DeleteFunc(cache.Children(dir), holdsMarkers), nil) {
+		changed := func(change Change) {
+			if wire.Parent(change.Path) == dir && !holdsMarkers(change.Node) {
+				members, due = withChange(members, change), true
+			}
+		}
+		err := NewCache(c, dir).run(ctx, changed, func() error {
+			if due && !yield(append([]Node(nil), members...), nil) {
 				return errBreak
 			}
 			due = false
@@ -32,6 +36,18 @@ func Members(ctx context.Context, c *client.Client, dir string) iter.Seq2[[]Node
 			yield(nil, err)
 		}
 	}
+}
+
+// withChange applies a change of a Cache to a sorted list that has had all earlier ones.
+func withChange(nodes []Node, change Change) []Node {
+	i, found := slices.BinarySearchFunc(nodes, change.Path, func(n Node, path string) int { return strings.Compare(n.Path, path) })
+	switch {
+	case change.Type == client.EventDeleted:
+		return slices.Delete(nodes, i, i+1)
+	case found:
+		return slices.Replace(nodes, i, i+1, change.Node)
+	}
+	return slices.Insert(nodes, i, change.Node)
 }
 
 // holdsMarkers reports whether a znode is the one that an Update of its sibling leaves for a while.

@@ -4,14 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/zpath"
-	"github.com/zabkeeper/zabkeeper/internal/wait"
 )
 
 // ErrPriority is returned for a priority outside 0 to 999.
@@ -44,9 +42,8 @@ func (q *Queue) Put(ctx context.Context, data []byte, priority int) error {
 	name := zpath.Child(q.path, fmt.Sprintf("%s%03d-", entryPrefix, priority))
 	return writeOnce(ctx, q.c, func(ctx context.Context) error {
 		return withPath(ctx, q.c, q.path, func() error {
-			return newOnce(q.c, q.path).do(ctx, func(ops *client.Ops) {
-				ops.Create(name, data, client.CreateOptions{Mode: client.ModePersistentSequential})
-			})
+			put := new(client.Ops).Create(name, data, client.CreateOptions{Mode: client.ModePersistentSequential})
+			return newOnce(q.c, q.path, queueWriters).do(ctx, put)
 		})
 	})
 }
@@ -61,10 +58,9 @@ func (q *Queue) Take(ctx context.Context) (data []byte, err error) {
 	return data, err
 }
 
-// take tries the first entry until it wins one. All workers want that entry, and a lost attempt may be a transaction. So a worker pauses
-// after each loss, and longer after each one that has cost a transaction (design note "Competing workers spread out").
+// take tries the first entry until it wins one.
 func (q *Queue) take(ctx context.Context) ([]byte, error) {
-	var pause time.Duration
+	var losses backoff
 	for {
 		began := time.Now()
 		page, err := q.list(ctx, "", 1)
@@ -78,22 +74,22 @@ func (q *Queue) take(ctx context.Context) ([]byte, error) {
 			continue
 		}
 		path := zpath.Child(q.path, page.Children[0].Name)
-		data, _, err := read(ctx, q.c, path)
+		data, stat, err := read(ctx, q.c, path)
 		if err == nil {
-			err = newOnce(q.c, q.path).do(ctx, func(ops *client.Ops) { ops.Delete(path, client.AnyVersion) })
-			pause = min(takePauseGrowth*max(pause, time.Since(began), time.Millisecond), claimPauseMax)
+			// A queue that was deleted and created again gives out the same names.
+			err = unlessReplaced(path, stat.Czxid, func(guard *client.Ops) error {
+				return newOnce(q.c, q.path, queueWriters).do(ctx, guard.Delete(path, client.AnyVersion))
+			})
+			losses.lengthen(began)
 		}
-		if !errors.Is(err, client.ErrNoNode) {
+		if !isGone(err) {
 			return data, err
 		}
-		if !wait.For(pause/2+rand.N(pause/2+1), ctx.Done()) {
-			return nil, ctx.Err()
+		if err := losses.pause(ctx); err != nil {
+			return nil, err
 		}
 	}
 }
-
-// takePauseGrowth is the factor by which a lost transaction lengthens the pauses of a Take.
-const takePauseGrowth = 4
 
 // list returns a page of the entries that sort after the given name. They are sorted by priority, and then by number.
 func (q *Queue) list(ctx context.Context, after string, limit int) (page client.Page, err error) {

@@ -13,9 +13,9 @@ import (
 // Register keeps an ephemeral znode with this data at path, so that other programs can find a service. It creates the
 // znode again after a deletion and, with client.Options.RenewSession, after an expiry.
 //
-// While another session owns path, such as that of the program's previous run, Register waits. If a persistent znode is
-// there, it returns ErrTaken. Normally it runs until ctx or the client ends. It then deletes its znode, and returns the
-// reason for the end.
+// While another session owns path, such as that of the program's previous run, Register logs that, and waits. If a persistent
+// znode is there, it returns ErrTaken. Normally it runs until ctx or the client ends. It then deletes its znode, and returns the
+// reason for the end. The parents that it has created stay, because other programs watch them.
 func Register(ctx context.Context, c *client.Client, path string, data []byte) error {
 	return NewRegistration(c, path, data).Run(ctx)
 }
@@ -25,6 +25,7 @@ type Registration struct {
 	c       *client.Client
 	path    string
 	newData chan struct{} // tells Run of a Set
+	awaited int64         // the other session that Run has last logged
 
 	mu        sync.Mutex
 	data      string
@@ -86,7 +87,10 @@ func (r *Registration) Run(ctx context.Context) (err error) {
 	return retryInNewSession(ctx, r.c, func(ctx context.Context) error {
 		defer func() {
 			r.change(func() { r.published = false })
-			cleanUp(ctx, r.c, func(ctx context.Context) error { return removeOwn(ctx, r.c, r.path) }).awaitBriefly()
+			isOwn := func(_ []byte, stat client.Stat) bool {
+				return stat.EphemeralOwner != 0 && stat.EphemeralOwner == r.c.SessionID()
+			}
+			cleanUp(ctx, r.c, func(ctx context.Context) error { return removeOwn(ctx, r.c, r.path, isOwn) }).awaitBriefly()
 		}()
 		for {
 			if err := r.keep(ctx); err != nil {
@@ -109,12 +113,21 @@ func (r *Registration) keep(ctx context.Context) error {
 	switch {
 	case !exists:
 		r.change(func() { r.published = false })
-		own := createRequest{dir: wire.Parent(r.path), names: []string{wire.Base(r.path)}, data: data}
-		return own.createUnique(ctx, r.c)
+		return withPath(ctx, r.c, wire.Parent(r.path), func() error {
+			_, err := r.c.Create(ctx, r.path, []byte(data), client.CreateOptions{Mode: client.ModeEphemeral})
+			if errors.Is(err, client.ErrNoNode) {
+				return err
+			}
+			return unlessOutdated(err)
+		})
 	case stat.EphemeralOwner == 0:
 		return fmt.Errorf("register %s: %w: the znode is not ephemeral; delete it, or use another path", r.path, ErrTaken)
 	case stat.EphemeralOwner != r.c.SessionID():
 		r.change(func() { r.published = false })
+		if r.awaited != stat.EphemeralOwner {
+			r.awaited = stat.EphemeralOwner
+			logWait(r.c, "not registered yet: another session has the path; waiting until it ends or deletes its znode", stat, "path", r.path)
+		}
 	case !published:
 		if current, err := r.publish(ctx, data, stat); !current {
 			return unlessOutdated(err)
@@ -138,27 +151,12 @@ func (r *Registration) publish(ctx context.Context, data string, own client.Stat
 		return false, err
 	}
 	if string(stored) != data {
-		_, err = r.c.Set(ctx, r.path, []byte(data), stat.Version)
+		err = setIfUnchanged(ctx, r.c, r.path, []byte(data), stat)
 	}
 	return err == nil, err
 }
 
-// removeOwn deletes an ephemeral znode if it belongs to this session.
-func removeOwn(ctx context.Context, c *client.Client, path string) error {
-	for {
-		if err := syncPath(ctx, c, path); err != nil {
-			return err
-		}
-		_, stat, err := read(ctx, c, path)
-		if err == nil && stat.EphemeralOwner != 0 && stat.EphemeralOwner == c.SessionID() {
-			// After a lost reply, the loop checks the owner again, because another session may have taken the path.
-			err = c.Delete(ctx, path, stat.Version)
-		}
-		switch {
-		case errors.Is(err, client.ErrNoNode):
-			return nil
-		case !isConnectionError(err) && !errors.Is(err, client.ErrBadVersion):
-			return err
-		}
-	}
+// logWait says why a participant does nothing yet, and which session owns the znode that is in its way.
+func logWait(c *client.Client, text string, other client.Stat, args ...any) {
+	c.Logger().Warn(text, append(args, "session", fmt.Sprintf("%#x", uint64(other.EphemeralOwner)))...)
 }

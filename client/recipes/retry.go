@@ -40,7 +40,7 @@ func retryWhileUnknown(f func() error) error {
 
 // unlessOutdated drops the errors of a conditional write that a new read resolves.
 func unlessOutdated(err error) error {
-	if isConnectionError(err) || errors.Is(err, client.ErrNoNode) || errors.Is(err, client.ErrNodeExists) || errors.Is(err, client.ErrBadVersion) {
+	if isConnectionError(err) || isOutdated(err) {
 		return nil
 	}
 	return err

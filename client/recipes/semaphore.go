@@ -106,8 +106,7 @@ func (s *Semaphore) checkLeaseCount(ctx context.Context) error {
 			}
 			return nil
 		}
-		_, err = s.c.Set(ctx, s.path, s.encodedLeaseCount(), stat.Version)
-		if err != nil && !errors.Is(err, client.ErrBadVersion) && !isConnectionError(err) && !errors.Is(err, client.ErrNoNode) {
+		if err := unlessOutdated(setIfUnchanged(ctx, s.c, s.path, s.encodedLeaseCount(), stat)); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,8 @@ package recipes
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -51,8 +53,12 @@ type Shards struct {
 	identifier string
 }
 
-// NewShards returns the shards at path, with partitions from 0 to partitions-1. The identifier is what ShardOwners shows of this
-// instance. There can be up to 4,096 partitions. Their number stays until an operator stops all instances and deletes PATH/plan.
+// NewShards returns the shards at path, with partitions from 0 to partitions-1. There can be up to 4,096 partitions. Their number stays
+// until an operator stops all instances and deletes PATH/plan.
+//
+// The identifier names this instance, also in ShardOwners. It should be unique, and stay the same after a restart. Instances with equal
+// identifiers have one share between them: one works, and the others log that, and wait until it has gone. With an empty identifier,
+// each run gets a share, which it keeps after a crash until its session expires.
 func NewShards(c *client.Client, path string, partitions int, identifier string) *Shards {
 	return &Shards{c, path, partitions, identifier}
 }
@@ -61,7 +67,8 @@ func NewShards(c *client.Client, path string, partitions int, identifier string)
 // is canceled when the partition must move or is lost, and fences writes as that of Lock.Do does. If the instance gets the partition
 // again, the function is called again, with a new token. A function that returns nil early keeps its partition.
 //
-// If the function fails because of the loss of its lock or connection, it is called again too. Any other error of it ends Run.
+// If the function fails because of the loss of its lock or connection, it is called again too. Any other error of it ends Run. The
+// partition then moves on, so an error that recurs there ends every instance in turn: handle such errors in the function.
 // Otherwise Run goes on until ctx or the client ends. It returns the reason, once all calls of the function have returned.
 func (s *Shards) Run(ctx context.Context, work func(ctx context.Context, partition int, token int64) error) error {
 	if s.partitions < 1 || s.partitions > partitionsMax {
@@ -69,15 +76,24 @@ func (s *Shards) Run(ctx context.Context, work func(ctx context.Context, partiti
 	}
 	return retryInNewSession(ctx, s.c, func(pinned context.Context) error {
 		ctx, fail := context.WithCancelCause(pinned)
-		in := &instance{Shards: s, id: newID()[:memberIDLength], work: work, fail: fail, stops: map[int]context.CancelFunc{}}
+		in := &instance{Shards: s, id: s.memberID(), run: s.identifier + "\n" + newID(), work: work, fail: fail, stops: map[int]context.CancelFunc{}}
 		fail(in.followPlan(ctx))
 		// Leave first, so that the successors already wait when the work on a partition returns.
-		left := cleanUp(ctx, s.c, func(ctx context.Context) error { return remove(ctx, s.c, zpath.Child(s.child(shardsMembers), in.id)) })
+		left := cleanUp(ctx, s.c, func(ctx context.Context) error { return removeOwn(ctx, s.c, in.member(), in.isOwn) })
 		in.workers.Wait()
 		left.awaitBriefly()
 		// The cause of the caller's context is not ours: if it were an expiry, Run would begin again forever.
 		return cmp.Or(pinned.Err(), context.Cause(ctx))
 	})
+}
+
+// memberID is the same for all runs of a named instance, so that those that have crashed get no shares of their own.
+func (s *Shards) memberID() string {
+	if s.identifier == "" {
+		return newID()[:memberIDLength]
+	}
+	sum := sha256.Sum256([]byte(s.identifier))
+	return hex.EncodeToString(sum[:])[:memberIDLength]
 }
 
 func (s *Shards) child(name string) string { return zpath.Child(s.path, name) }
@@ -90,11 +106,16 @@ func partitionPath(path string, partition int) string {
 type instance struct {
 	*Shards
 	id      string
+	run     string // the data of its member's znode; it is unique, because instances may share an identifier and a session
 	work    func(context.Context, int, int64) error
 	fail    context.CancelCauseFunc
 	stops   map[int]context.CancelFunc // of the workers, by partition
 	workers sync.WaitGroup
 }
+
+func (in *instance) member() string { return zpath.Child(in.child(shardsMembers), in.id) }
+
+func (in *instance) isOwn(member []byte, _ client.Stat) bool { return string(member) == in.run }
 
 // followPlan keeps the instance's workers as the plan says, and the plan as the members require, until it fails.
 func (in *instance) followPlan(ctx context.Context) error {
@@ -104,7 +125,7 @@ func (in *instance) followPlan(ctx context.Context) error {
 		case errors.Is(err, client.ErrNoNode):
 			err = in.createPlan(ctx)
 		case err == nil:
-			err = in.applyPlan(ctx, data, stat.Version, planChanged)
+			err = in.applyPlan(ctx, data, stat, planChanged)
 			planChanged.stop()
 		}
 		if err != nil {
@@ -122,7 +143,7 @@ func (in *instance) createPlan(ctx context.Context) error {
 }
 
 // applyPlan returns when the plan or the members may have changed.
-func (in *instance) applyPlan(ctx context.Context, data []byte, version int32, planChanged watch) error {
+func (in *instance) applyPlan(ctx context.Context, data []byte, stat client.Stat, planChanged watch) error {
 	current, err := decodePlan(in.child(shardsPlan), data)
 	if err != nil {
 		return err
@@ -131,7 +152,6 @@ func (in *instance) applyPlan(ctx context.Context, data []byte, version int32, p
 		return fmt.Errorf("shards %s: %w: it has %d, not %d; to change that, stop all instances, and delete %s",
 			in.path, ErrPartitions, len(current), in.partitions, in.child(shardsPlan))
 	}
-	in.runWorkers(ctx, current)
 	// The members are read after the plan, so they are at least as new as those from which it was made.
 	members, membersChanged, err := childrenW(ctx, in.c, in.child(shardsMembers))
 	if err != nil {
@@ -140,9 +160,19 @@ func (in *instance) applyPlan(ctx context.Context, data []byte, version int32, p
 	defer membersChanged.stop()
 	rank := slices.Index(members, in.id)
 	if rank < 0 {
-		own := createRequest{dir: in.child(shardsMembers), names: []string{in.id}, data: in.identifier}
+		own := createRequest{dir: in.child(shardsMembers), names: []string{in.id}, data: in.run}
 		return own.createUnique(ctx, in.c)
 	}
+	switch member, owner, err := read(ctx, in.c, in.member()); {
+	case err != nil:
+		return unlessOutdated(err)
+	case !in.isOwn(member, owner):
+		in.runWorkers(ctx, make(plan, in.partitions))
+		logWait(in.c, "no partitions yet: an earlier run or another instance has the same identifier; waiting until it has gone",
+			owner, "path", in.path, "identifier", in.identifier)
+		return untilGone(ctx, in.c, in.member())
+	}
+	in.runWorkers(ctx, current)
 	next := current.balanced(members)
 	var ownTurn <-chan time.Time
 	if !slices.Equal(next, current) {
@@ -150,8 +180,7 @@ func (in *instance) applyPlan(ctx context.Context, data []byte, version int32, p
 	}
 	select {
 	case <-ownTurn:
-		_, err := in.c.Set(ctx, in.child(shardsPlan), next.encode(), version)
-		return unlessOutdated(err)
+		return unlessOutdated(setIfUnchanged(ctx, in.c, in.child(shardsPlan), next.encode(), stat))
 	case e := <-planChanged.events:
 		return e.Err
 	case e := <-membersChanged.events:

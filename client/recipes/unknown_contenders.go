@@ -3,6 +3,7 @@ package recipes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -47,31 +48,63 @@ func wholeQueue(ctx context.Context, c *client.Client, path string, names []stri
 	return inQueueOrder(append(queue, unknown...)), nil
 }
 
+// watchContender is getW for a participant of the queue at path.
+func watchContender(ctx context.Context, c *client.Client, path, name string) ([]byte, client.Stat, watch, error) {
+	data, stat, gone, err := getW(ctx, c, zpath.Child(path, name))
+	if errors.Is(err, client.ErrNoAuth) && len(withUnknownNames([]string{name})) > 0 {
+		err = fmt.Errorf("the unreadable child %s may hold %s for another library; use another path: %w", name, path, err)
+	}
+	return data, stat, gone, err
+}
+
 // keepEphemeral drops the children of path that are persistent or gone. One that the client may not read stays.
+//
+// The queue's own listing has no stats, which would make it more than twice as large, although known names need none.
 func keepEphemeral(ctx context.Context, c *client.Client, path string, children []member) ([]member, error) {
 	if len(children) == 0 {
 		return nil, nil
 	}
-	keep := make([]bool, len(children))
-	err := parallel.UntilError(len(children), readBatch, func(i int) error {
-		return retryWhileUnknown(func() error {
-			stat, _, err := c.Exists(ctx, zpath.Child(path, children[i].name))
-			isUnreadable := errors.Is(err, client.ErrNoAuth)
-			keep[i] = isUnreadable || stat.EphemeralOwner != 0
-			if isUnreadable {
-				return nil
-			}
-			return err
-		})
+	var found []client.Child
+	err := retryWhileUnknown(func() (err error) {
+		found, err = statsOf(ctx, c, path, namesOf(children))
+		return err
 	})
+	if err != nil && !errors.Is(err, client.ErrNoNode) {
+		return nil, err
+	}
+	keep := map[string]bool{}
+	for _, child := range found {
+		keep[child.Name] = !child.HasStat || child.Stat.EphemeralOwner != 0
+	}
+	return slices.DeleteFunc(children, func(m member) bool { return !keep[m.name] }), nil
+}
+
+// statsOf returns at least those of the named children that still exist. It takes one listing, or with ZooKeeper a request for each.
+func statsOf(ctx context.Context, c *client.Client, path string, names []string) (found []client.Child, _ error) {
+	extensions, err := c.Extensions(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var kept []member
-	for i, child := range children {
-		if keep[i] {
-			kept = append(kept, child)
+	if extensions.Has(client.ExtListPage) {
+		prefix, last := slices.Min(names), slices.Max(names)
+		for !strings.HasPrefix(last, prefix) {
+			prefix = prefix[:len(prefix)-1]
 		}
+		for child, err := range c.AllChildren(ctx, path, client.PageOptions{Prefix: prefix, Stats: true}) {
+			if err != nil {
+				return nil, err
+			}
+			found = append(found, child)
+		}
+		return found, nil
 	}
-	return kept, nil
+	found = make([]client.Child, len(names))
+	err = parallel.UntilError(len(names), readBatch, func(i int) error {
+		stat, exists, err := c.Exists(ctx, zpath.Child(path, names[i]))
+		if exists || errors.Is(err, client.ErrNoAuth) {
+			found[i], err = client.Child{Name: names[i], HasStat: exists, Stat: stat}, nil
+		}
+		return err
+	})
+	return found, err
 }

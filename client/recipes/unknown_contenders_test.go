@@ -1,6 +1,8 @@
 package recipes_test
 
 import (
+	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/recipes"
+	"github.com/zabkeeper/zabkeeper/embedded"
 )
 
 func TestLocksWaitForAnUnknownLibrary(t *testing.T) {
@@ -70,4 +73,31 @@ func TestOtherChildrenAreNoContenders(t *testing.T) {
 		assert.Equal(w, []string{held.Path()}, holders)
 		assert.Empty(w, waiters)
 	})
+}
+
+func TestALockListsUnknownChildrenTogether(t *testing.T) {
+	var requests atomic.Int32
+	c := dialRenewing(t, client.Options{Servers: []string{embedded.Start(t)}, OnRequest: func(context.Context, client.RequestInfo) { requests.Add(1) }})
+	entries := new(client.Ops).Create("/l", nil, client.CreateOptions{})
+	for range 500 {
+		entries.Create("/l/entry-", nil, client.CreateOptions{Mode: client.ModePersistentSequential})
+	}
+	_, err := c.Multi(t.Context(), entries)
+	require.NoError(t, err)
+	lock := recipes.NewLock(c, "/l", recipes.LockOptions{})
+	held, err := lock.TryAcquire(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, held.Release(t.Context()))
+	assert.Less(t, requests.Load(), int32(20))
+
+	holder, err := c.Create(t.Context(), "/l/n_", nil, client.CreateOptions{Mode: client.ModeEphemeralSequential})
+	require.NoError(t, err)
+	_, err = lock.TryAcquire(t.Context())
+	require.ErrorIs(t, err, recipes.ErrTaken)
+	require.NoError(t, c.Delete(t.Context(), holder, client.AnyVersion))
+
+	setPermissions(t, c, "/l/entry-0000000007", "a")
+	_, err = lock.Acquire(t.Context())
+	assert.ErrorIs(t, err, client.ErrNoAuth)
+	assert.ErrorContains(t, err, "the unreadable child entry-0000000007 may hold /l for another library; use another path")
 }

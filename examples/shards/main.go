@@ -19,7 +19,7 @@ import (
 )
 
 func main() {
-	name := flag.String("name", "a", "name of this instance")
+	name := flag.String("name", "a", "name of this instance: unique, and the same after a restart")
 	partitions := flag.Int("partitions", 12, "how many partitions there are, the same for all instances")
 	pause := flag.Duration("pause", time.Second, "the time between two jobs of a partition")
 	flag.Parse()
@@ -63,8 +63,8 @@ func run(ctx context.Context, options client.Options, name string, partitions in
 				}
 				return []byte(strconv.Itoa(offset + 1)), do(partition, offset, token)
 			})
-			if err != nil {
-				return err
+			if err != nil && ctx.Err() == nil { // if it were returned, one bad partition would end every instance in turn
+				slog.Warn("job failed; trying again", "partition", partition, "error", err)
 			}
 			select {
 			case <-time.After(pause):

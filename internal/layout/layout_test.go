@@ -143,7 +143,7 @@ var allowedImports = map[string][]string{
 		"internal/system/errno",
 		"wire",
 	},
-	"client/recipes": {"client", "internal/parallel", "internal/wait", "wire"},
+	"client/recipes": {"client", "internal/parallel", "internal/security/defaultacl", "internal/wait", "wire"},
 	"client/subtree": {
 		"client",
 		"client/subtree/internal/spool",

@@ -2,12 +2,13 @@ package subtree
 
 import (
 	"bytes"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"math"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/internal/errortext"
@@ -124,9 +125,10 @@ func (unusableError) Unwrap() error { return ErrInput }
 // reader reads exported nodes, and checks each line and the marks that enclose them.
 type reader struct {
 	in   *source
-	json *json.Decoder
+	json *jsontext.Decoder
 	mark string // the last one that was read
 	line int    // of the last node or mark
+	last line   // reused, because an input can have millions
 
 	strict      *strictCheck              // may be nil
 	checkOrigin func(origin string) error // may be nil
@@ -134,9 +136,10 @@ type reader struct {
 
 func newReader(in io.Reader) *reader {
 	s := &source{Reader: in}
-	r := &reader{in: s, json: json.NewDecoder(s)}
-	r.json.DisallowUnknownFields()
-	return r
+	return &reader{in: s, json: jsontext.NewDecoder(s, json.RejectUnknownMembers(true),
+		// People write inputs too, with other tools: in capitals, or with the line breaks of the program base64.
+		json.MatchCaseInsensitiveNames(true), jsonv1.MatchCaseSensitiveDelimiter(true),
+		jsonv1.ParseBytesWithLooseRFC4648(true), jsontext.AllowInvalidUTF8(true))}
 }
 
 // batch returns the next nodes, or none at the end of the input. If the input after these nodes cannot be read, it also
@@ -164,7 +167,7 @@ func (r *reader) node() (*input, error) {
 			return nil, n.wrapError(err)
 		}
 		r.line = n.line
-		if l.Export.value == nil && l.Origin.value == nil {
+		if l.Export == nil && l.Origin == nil {
 			if err := r.checkNode(n); err != nil {
 				return nil, n.wrapError(err)
 			}
@@ -173,11 +176,11 @@ func (r *reader) node() (*input, error) {
 		if err := r.checkMark(l); err != nil {
 			return nil, n.wrapError(err)
 		}
-		r.mark = *l.Export.value
+		r.mark = *l.Export
 		if r.strict != nil && r.mark == markBegin {
 			r.strict.beginExport()
 		}
-		if origin := l.Origin.value; origin != nil && *origin != "/" && r.checkOrigin != nil {
+		if origin := l.Origin; origin != nil && *origin != "/" && r.checkOrigin != nil {
 			if err := r.checkOrigin(*origin); err != nil {
 				return nil, err
 			}
@@ -188,28 +191,15 @@ func (r *reader) node() (*input, error) {
 // decode reads the next line. It also stores the line's number, and the fields of a node, in n.
 func (r *reader) decode(n *input) (*line, error) {
 	r.in.end = r.json.InputOffset() + nodeBytesMax
-	r.json.More() // skips white space
-	n.line = r.in.lineAt(r.json.InputOffset())
-	const format = `each line must look like {"path":"/name","text":"value"}`
-	var kind *json.UnmarshalTypeError
-	var syntax *json.SyntaxError
-	var l line
-	err := r.json.Decode(&l)
-	n.Node = l.node()
-	switch {
-	case err == nil:
-		return &l, l.check()
-	case errors.Is(err, io.EOF):
-		return nil, err
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, unusableError("the input ends in the middle of this line; it was cut off, or a quote or a brace is missing")
-	case errors.As(err, &kind):
-		return nil, fmt.Errorf("%w: it has a JSON %s where 'zabkeeper export' writes something else; %s", ErrInput, kind.Value, format)
-	case errors.As(err, &syntax), strings.HasPrefix(err.Error(), "json: unknown field"): // that error has no type
-		return nil, fmt.Errorf("%w: %w; %s", ErrInput, err, format)
-	default:
-		return nil, fmt.Errorf("%w: %w", ErrInput, err)
+	r.json.PeekKind() // reads beyond the white space
+	n.line = r.in.lineAt(r.in.read - int64(len(bytes.TrimLeft(r.json.UnreadBuffer(), " \t\r\n"))))
+	r.last = line{}
+	err := json.UnmarshalDecode(r.json, &r.last)
+	n.Node = r.last.node()
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, explainJSON(err)
 	}
+	return &r.last, err
 }
 
 func (r *reader) checkNode(n *input) error {
@@ -228,15 +218,15 @@ func (r *reader) checkNode(n *input) error {
 
 func (r *reader) checkMark(l *line) error {
 	var mark string
-	if l.Export.value != nil {
-		mark = *l.Export.value
+	if l.Export != nil {
+		mark = *l.Export
 	}
-	switch origin := l.Origin.value; {
+	switch origin := l.Origin; {
 	case origin != nil && mark != markBegin:
 		return unusableError(`only the first line of an export can have the field "origin"`)
 	case origin != nil && wire.CheckPath(*origin) != wire.OK:
 		return unusableError(`"origin" must be a valid path that begins with a slash`)
-	case mark != markBegin && mark != markEnd, l.Path.value != "":
+	case mark != markBegin && mark != markEnd, l.Path != "":
 		return unusableError(`only the lines ` + FirstLine + ` and ` + LastLine + ` can have the field "export"`)
 	case mark == markBegin && r.mark == markBegin:
 		return unusableError("another export begins here, but the one before it is incomplete, because it lacks " + LastLine)

@@ -46,3 +46,17 @@ func TestEveryCutOfAnExportIsNoticed(t *testing.T) {
 		}
 	}
 }
+
+func TestMistakesInFieldsAreNamedWithoutTheirValues(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"path":"/a","text":"x","Text":"secret"}`: `line 3 of the input, /a: it has the field "text" twice; remove one`,
+		`{"path":"/a","bytes":"secret"}`:           `line 3 of the input, /a: "bytes" must be ` + fieldForms["bytes"],
+		`{"path":"/a","acl":[1]}`:                  `line 3 of the input, /a: "acl" must be ` + fieldForms["acl"],
+		`{"path":"/a","TTL_ms":"secret"}`:          `line 3 of the input, /a: "ttl_ms" must be ` + fieldForms["ttl_ms"],
+	} {
+		_, err := newReader(strings.NewReader(`{"Path":"/","bytes":"c2Vj\ncmV0"}` + "\n\n" + text)).batch()
+		if !errors.Is(err, ErrInput) || err.Error() != want {
+			t.Errorf("%s: got %v", text, err)
+		}
+	}
+}

@@ -1,62 +1,70 @@
 package subtree
 
 import (
-	"cmp"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
 	"fmt"
+	"io"
+	"strings"
 )
 
 // line is the JSON of a node or a mark.
 type line struct {
-	Path    field[string]   `json:"path"`
-	Text    field[*string]  `json:"text"`
-	Bytes   field[[]byte]   `json:"bytes"`
-	ACL     field[[]string] `json:"acl"`
-	Counter field[*int64]   `json:"counter"`
-	TTLMs   field[int64]    `json:"ttl_ms"`
+	Path    string   `json:"path"`
+	Text    *string  `json:"text"`
+	Bytes   []byte   `json:"bytes"`
+	ACL     []string `json:"acl"`
+	Counter *int64   `json:"counter"`
+	TTLMs   int64    `json:"ttl_ms"`
 
-	Export field[*string] `json:"export"`
-	Origin field[*string] `json:"origin"`
+	Export *string `json:"export"`
+	Origin *string `json:"origin"`
 }
 
 func (l *line) node() Node {
-	return Node{Path: l.Path.value, Text: l.Text.value, Bytes: l.Bytes.value, ACL: l.ACL.value, Counter: l.Counter.value, TTLMs: l.TTLMs.value}
+	return Node{Path: l.Path, Text: l.Text, Bytes: l.Bytes, ACL: l.ACL, Counter: l.Counter, TTLMs: l.TTLMs}
 }
 
-// check returns the mistake of the first field that has one.
-func (l *line) check() error {
-	const text = "text in quotation marks"
-	return cmp.Or(
-		l.Path.check("path", text+`, as in "path":"/name"`),
-		l.Text.check("text", text+`, as in "text":"8"`),
-		l.Bytes.check("bytes", `base64 in quotation marks, as in "bytes":"/w=="`),
-		l.ACL.check("acl", `a list of entries, as in "acl":["world:anyone:r"]`),
-		l.Counter.check("counter", `a whole number, as in "counter":42`),
-		l.TTLMs.check("ttl_ms", `a whole number of milliseconds, as in "ttl_ms":60000`),
-		l.Export.check("export", text),
-		l.Origin.check("origin", text),
-	)
+const quotedText = "text in quotation marks"
+
+// fieldForms says what each field must be.
+var fieldForms = map[string]string{
+	"path":    quotedText + `, as in "path":"/name"`,
+	"text":    quotedText + `, as in "text":"8"`,
+	"bytes":   `base64 in quotation marks, as in "bytes":"/w=="`,
+	"acl":     `a list of entries, as in "acl":["world:anyone:r"]`,
+	"counter": `a whole number, as in "counter":42`,
+	"ttl_ms":  `a whole number of milliseconds, as in "ttl_ms":60000`,
+	"export":  quotedText,
+	"origin":  quotedText,
 }
 
-// field notices if a line has it twice, where package json would keep the last value in silence.
-type field[T any] struct {
-	value T
-	count int
-	err   error
-}
-
-func (f *field[T]) UnmarshalJSON(data []byte) error {
-	f.count++
-	f.err = json.Unmarshal(data, &f.value)
-	return nil
-}
-
-func (f *field[T]) check(name, form string) error {
-	if f.count > 1 {
-		return unusableError(fmt.Sprintf("it has the field %q twice; remove one", name))
+// explainJSON says what is wrong with a line that cannot be decoded. The decoder's own text could quote a secret value.
+func explainJSON(err error) error {
+	const format = `each line must look like {"path":"/name","text":"value"}`
+	meaning, isMeaning := errors.AsType[*json.SemanticError](err)
+	syntax, isSyntax := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return unusableError("the input ends in the middle of this line; it was cut off, or a quote or a brace is missing")
+	case isSyntax && errors.Is(err, jsontext.ErrDuplicateName):
+		return unusableError(fmt.Sprintf("it has the field %q twice; remove one", fieldAt(syntax.JSONPointer)))
+	case isSyntax:
+		return fmt.Errorf("%w: %w; %s", ErrInput, syntax.Err, format)
+	case !isMeaning:
+		return fmt.Errorf("%w: %w", ErrInput, err)
+	case errors.Is(err, json.ErrUnknownName):
+		return fmt.Errorf("%w: unknown field %q; %s", ErrInput, meaning.JSONPointer.LastToken(), format)
+	case meaning.JSONPointer == "":
+		return fmt.Errorf("%w: it is not a JSON object; %s", ErrInput, format)
 	}
-	if f.err != nil { // its text may quote the value
-		return unusableError(fmt.Sprintf("%q must be %s", name, form))
-	}
-	return nil
+	name := fieldAt(meaning.JSONPointer)
+	return unusableError(fmt.Sprintf("%q must be %s", name, fieldForms[name]))
+}
+
+// fieldAt returns the field of a line that a pointer leads into.
+func fieldAt(p jsontext.Pointer) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(string(p), "/"), "/")
+	return strings.ToLower(name)
 }

@@ -65,22 +65,22 @@ func (s *strictCheck) check(n *input) error {
 
 // hashContent returns the same number for lines that differ only in their spelling.
 func (s *strictCheck) hashContent(n *input) uint32 {
-	var h maphash.Hash
-	h.SetSeed(s.seed)
-	data, counter := n.data(), int64(-1)
+	content := struct {
+		hasData        bool
+		data           uint64
+		counter, ttlMs int64
+	}{n.Bytes != nil, maphash.Bytes(s.seed, n.Bytes), -1, n.TTLMs}
+	if n.Text != nil {
+		content.hasData, content.data = true, maphash.String(s.seed, *n.Text)
+	}
 	if n.Counter != nil {
-		counter = *n.Counter
+		content.counter = *n.Counter
 	}
-	maphash.WriteComparable(&h, data == nil)
-	maphash.WriteComparable(&h, maphash.Bytes(s.seed, data))
-	maphash.WriteComparable(&h, counter)
-	maphash.WriteComparable(&h, n.TTLMs)
-	entries := formatACL(n.acl)
-	slices.Sort(entries)
-	for _, entry := range entries {
-		maphash.WriteComparable(&h, entry)
+	sum := maphash.Comparable(s.seed, content)
+	for _, entry := range n.acl {
+		sum += maphash.Comparable(s.seed, entry) // in any order
 	}
-	return uint32(h.Sum64())
+	return uint32(sum)
 }
 
 // checkACL refuses entries that every server refuses, and passwords in place of their hashes. An export may have such a

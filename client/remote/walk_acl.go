@@ -86,6 +86,9 @@ func (c *ACLChange) changeNode(ctx context.Context, path string, budget *paralle
 	return o, err
 }
 
+// firstNamesMax is how many names are fetched before the size of a node's list is known.
+const firstNamesMax = 256
+
 // list returns the names of a node's children, if they fit into the budget.
 func (c *ACLChange) list(ctx context.Context, path string, budget *parallel.Budget) ([]string, client.Stat, error) {
 	first, err := c.Client.ListPage(ctx, path, client.PageOptions{Limit: firstNamesMax})
@@ -95,7 +98,14 @@ func (c *ACLChange) list(ctx context.Context, path string, budget *parallel.Budg
 	if err != nil {
 		return nil, client.Stat{}, err
 	}
-	return completeList(ctx, c.Client, path, &first)
+	if first.More {
+		return c.Client.ListAll(ctx, path)
+	}
+	var names []string
+	for _, child := range first.Children {
+		names = append(names, child.Name)
+	}
+	return names, first.Stat, nil
 }
 
 // set sets a node's ACL. It repeats the request if the reply is lost, because setting an ACL twice does no harm.

@@ -78,8 +78,7 @@ func runList(ctx context.Context, sh *shell, in *input) (result, error) {
 
 func listSubtree(ctx context.Context, sh *shell, in *input) (result, error) {
 	found := sh.newLines()
-	err := sh.walk(ctx, in.args[0], remote.Scope{}, func(n *remote.Node) error { return found.add(n.Path, n.Path) })
-	return found.result(), err
+	return found.walk(ctx, in.args[0], remote.Scope{}, func(n *remote.Node) { found.add(n.Path, n.Path) })
 }
 
 // watchSubtree is ZooKeeper's ls -R -w, which watches the children of every node that it lists.
@@ -110,7 +109,8 @@ func watchSubtree(ctx context.Context, sh *shell, in *input) (result, error) {
 				return err
 			}
 			sh.printEvents(events)
-			return found.add(n.Path, n.Path)
+			found.add(n.Path, n.Path)
+			return found.flush()
 		},
 	}.Run(nodes...)
 	return found.result(), err
@@ -140,18 +140,17 @@ func listValues(ctx context.Context, sh *shell, in *input) (result, error) {
 		}
 	}
 	found := sh.newLines()
-	err := sh.walk(ctx, root, s, func(n *remote.Node) error {
+	return found.walk(ctx, root, s, func(n *remote.Node) {
 		switch {
 		case n.Depth == 0 && !recursive:
-			return nil
 		case n.Denied:
-			return found.add(n.Path+" (permission denied)", unreadableValue(n.Path))
+			found.add(n.Path+" (permission denied)", unreadableValue(n.Path))
 		case sh.format == console.Text:
-			return found.add(n.Path+dataSuffix(n.Data), nil)
+			found.add(n.Path+dataSuffix(n.Data), nil)
+		default:
+			found.add("", nodeWithValue{n.Path, dataValue(n.Data)})
 		}
-		return found.add("", nodeWithValue{n.Path, dataValue(n.Data)})
 	})
-	return found.result(), err
 }
 
 func onePerLine(words []string) string {

@@ -29,7 +29,7 @@ func runTree(ctx context.Context, sh *shell, in *input) (result, error) {
 	if depth := in.int("depth"); depth > 0 {
 		s.Levels = depth + 1
 	}
-	err := sh.walk(ctx, in.args[0], s, func(n *remote.Node) error {
+	return found.walk(ctx, in.args[0], s, func(n *remote.Node) {
 		name, branch, trunk := path.Base(n.Path), "├── ", "│   "
 		if n.Last {
 			branch, trunk = "└── ", "    "
@@ -38,19 +38,20 @@ func runTree(ctx context.Context, sh *shell, in *input) (result, error) {
 			name, branch, trunk = n.Path, "", ""
 		}
 		if sh.format != console.Text && n.NoStat {
-			return found.add("", unreadableValue(n.Path))
+			found.add("", unreadableValue(n.Path))
+			return
 		}
 		if sh.format != console.Text {
-			return found.add("", map[string]any{"path": n.Path, "stat": statValueOf(n.Stat)})
+			found.add("", map[string]any{"path": n.Path, "stat": statValueOf(n.Stat)})
+			return
 		}
 		prefixes = append(prefixes[:n.Depth], trunk)
 		line := strings.Join(prefixes[:n.Depth], "") + branch + name
 		if n.Stat.EphemeralOwner != 0 {
 			line += " (ephemeral)"
 		}
-		return found.add(line, nil)
+		found.add(line, nil)
 	})
-	return found.result(), err
 }
 
 func findCommand() *command {
@@ -77,13 +78,11 @@ func runFind(ctx context.Context, sh *shell, in *input) (result, error) {
 	if len(text) > 0 {
 		s.WithData = nameMatches
 	}
-	err := sh.walk(ctx, in.args[0], s, func(n *remote.Node) error {
-		if !nameMatches(n.Path) || !bytes.Contains(n.Data, text) {
-			return nil
+	return found.walk(ctx, in.args[0], s, func(n *remote.Node) {
+		if nameMatches(n.Path) && bytes.Contains(n.Data, text) {
+			found.add(n.Path, n.Path)
 		}
-		return found.add(n.Path, n.Path)
 	})
-	return found.result(), err
 }
 
 func sizeCommand() *command {

@@ -1,9 +1,8 @@
 package shell
 
 import (
+	"bytes"
 	"context"
-	"io"
-	"strings"
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/client/remote"
@@ -20,25 +19,40 @@ func scopeOf(recursive bool) remote.Scope {
 // lineResult is a long result with one line for each node.
 type lineResult struct {
 	sh     *shell
-	text   strings.Builder
+	text   bytes.Buffer
 	values []any
 }
 
 func (sh *shell) newLines() *lineResult { return &lineResult{sh: sh, values: []any{}} }
 
-// add usually prints a line at once. In two cases it keeps the entry for the final result instead: if the output is
-// JSON or YAML, and at the prompt, which shows long results in a pager.
-func (l *lineResult) add(text string, value any) error {
-	switch {
-	case l.sh.format != console.Text:
+func (l *lineResult) add(text string, value any) {
+	if l.sh.format != console.Text {
 		l.values = append(l.values, value)
-	case l.sh.mode == interactive:
-		l.text.WriteString(text + "\n")
-	default:
-		_, err := io.WriteString(l.sh.out, text+"\n")
-		return err
+		return
 	}
-	return nil
+	l.text.WriteString(text)
+	l.text.WriteByte('\n')
+}
+
+// flush prints the new lines. In two cases the entries stay for the final result instead: if the output is JSON or YAML, and at the
+// prompt, which shows long results in a pager.
+func (l *lineResult) flush() (err error) {
+	if l.sh.mode != interactive {
+		_, err = l.text.WriteTo(l.sh.out)
+	}
+	return err
+}
+
+// walk lets the function 'add' add the lines of each node, and prints them before it waits for the server again. A write for each line
+// would cost more than the walk.
+func (l *lineResult) walk(ctx context.Context, path string, s remote.Scope, add func(*remote.Node)) (result, error) {
+	err := l.sh.walk(ctx, path, s, func(n *remote.Node) error {
+		if add(n); n.NextIsRead {
+			return nil
+		}
+		return l.flush()
+	})
+	return l.result(), err
 }
 
 func (l *lineResult) result() result { return result{l.text.String(), l.values} }

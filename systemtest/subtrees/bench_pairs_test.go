@@ -33,6 +33,10 @@ var pairs = []struct {
 	{"beside HAProxy", relaysBesideHAProxy},
 	{"beside go-zookeeper", clientBesideGoZooKeeper},
 	{"beside etcdctl", getBesideEtcdctl},
+	{"goal ls -R", listBesideEtcdctl},
+	{"goal import", importBesideRelease},
+	{"goal Update", updateBesideOneWorker},
+	{"goal Members", membersBesideRelease},
 }
 
 func measurePairs(t *testing.T, names *regexp.Regexp) {
@@ -121,6 +125,12 @@ func startProgram(t *testing.T, program string, args ...string) *process.Process
 	return p
 }
 
+func startEtcd(t *testing.T) (_ *process.Process, url string) {
+	url = "http://" + freeAddress(t)
+	return startProgram(t, needPeer(t, "etcd"), "--data-dir", filepath.Join(t.TempDir(), "data"), "--max-txn-ops", "1000",
+		"--listen-client-urls", url, "--advertise-client-urls", url), url
+}
+
 func awaitServer(t *testing.T, address string) {
 	processes.Eventually(t, "a server at "+address, func() bool { return processes.Status(address, "Mode") != "" })
 }
@@ -171,13 +181,12 @@ func clientBesideGoZooKeeper(t *testing.T) {
 }
 
 func getBesideEtcdctl(t *testing.T) {
-	etcd, etcdctl := needPeer(t, "etcd"), needPeer(t, "etcdctl")
+	etcdctl := needPeer(t, "etcdctl")
 	// Elsewhere, get without --server could find a real server.
 	processes.Need(t, "the network of systemtest/isolate.sh", os.Getenv("ZABKEEPER_TEST_OUTER_NETWORK") != "")
 	const usual = "127.0.0.1:2181"
 	startProgram(t, processes.Binary, "serve", "--data", filepath.Join(t.TempDir(), "data"), "--client-address", usual)
-	url := "http://" + freeAddress(t)
-	startProgram(t, etcd, "--data-dir", filepath.Join(t.TempDir(), "data"), "--listen-client-urls", url, "--advertise-client-urls", url)
+	_, url := startEtcd(t)
 	awaitServer(t, usual)
 	processes.Must(t, processes.Binary, "put", "--server", usual, "/a", "1")
 	processes.Must(t, etcdctl, "--endpoints", url, "--command-timeout", "30s", "put", "/a", "1")

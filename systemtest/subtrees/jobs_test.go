@@ -22,7 +22,7 @@ type job struct {
 	name          string // begins with the command, or the recipe's type
 	line          string
 	before, after []string
-	// requests is how many requests a plain walk needs for each znode to get the same facts, or 0 if no walk compares.
+	// requests is how many facts about each znode a plain walk fetches to learn the same, or 0 if no walk compares.
 	requests int
 	zkCli    string // the same job in ZooKeeper's shell
 	kazoo    bool   // testdata/jobs.py has the same job

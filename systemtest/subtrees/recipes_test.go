@@ -176,25 +176,31 @@ func (h helper) ownAll() error {
 	return err
 }
 
-// walk is the yardstick: it reads /app level by level, with n requests for each znode and 256 in flight.
+// walk is the yardstick: it reads /app level by level, and fetches n facts about each znode, with 256 requests in flight. The facts are
+// in turn its children, its data and its ACL. A parent's page shows which znodes have no children, so those are not listed.
 func (h helper) walk() error {
-	for level := []string{"/app"}; len(level) > 0; {
-		children := make([][]string, len(level))
+	type znode struct {
+		path   string
+		isLeaf bool
+	}
+	for level := []znode{{path: "/app"}}; len(level) > 0; {
+		children := make([][]znode, len(level))
 		err := parallel.UntilError(h.n*len(level), 256, func(request int) (err error) {
-			i := request / h.n
-			switch request % h.n % 3 {
-			case 0:
-				var names []string
-				names, err = h.c.Children(h.ctx, level[i])
-				if request%h.n == 0 {
-					for _, name := range names {
-						children[i] = append(children[i], level[i]+"/"+name)
+			i, fact := request/h.n, request%h.n
+			switch z := level[i]; {
+			case fact%3 == 1:
+				_, _, err = h.c.Get(h.ctx, z.path)
+			case fact%3 == 2:
+				_, _, err = h.c.GetACL(h.ctx, z.path)
+			case !z.isLeaf:
+				for child, err := range h.c.AllChildren(h.ctx, z.path, client.PageOptions{Stats: true}) {
+					if err != nil {
+						return err
+					}
+					if fact == 0 {
+						children[i] = append(children[i], znode{z.path + "/" + child.Name, child.Stat.NumChildren == 0})
 					}
 				}
-			case 1:
-				_, _, err = h.c.Get(h.ctx, level[i])
-			case 2:
-				_, _, err = h.c.GetACL(h.ctx, level[i])
 			}
 			return err
 		})

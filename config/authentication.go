@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -38,9 +39,12 @@ type SASL struct {
 
 // X509 configures authentication with client certificates.
 type X509 struct {
-	Enabled   bool   `toml:"enabled"`
-	SuperUser string `toml:"super_user"` // subject of the super user's certificate
+	Enabled    bool     `toml:"enabled"`
+	SuperUsers Subjects `toml:"super_user"`
 }
+
+// Subjects are those of certificates. A file has a list of them, or a string, which is one subject whatever commas it has.
+type Subjects []string
 
 // Known reports whether the scheme sasl is enabled, so that ACLs may contain its identities.
 func (s *SASL) Known() bool {
@@ -148,8 +152,10 @@ func (c *Config) checkAuthentication(file string, line func(key string) int, p *
 			add("sasl.users", "sasl.users."+user, "user names cannot contain @ or /", "use a plain name")
 		}
 	}
-	if c.X509.SuperUser != "" && !strings.Contains(c.X509.SuperUser, "=") {
-		add("x509.super_user", c.X509.SuperUser, "not the subject of a certificate", `write it like "CN=admin,O=example"`)
+	for _, subject := range c.X509.SuperUsers {
+		if !strings.Contains(subject, "=") {
+			add("x509.super_user", cmp.Or(subject, `""`), "not the subject of a certificate", `write it like "CN=admin,O=example"`)
+		}
 	}
 }
 

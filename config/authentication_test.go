@@ -31,7 +31,7 @@ func TestAuthenticationInTOML(t *testing.T) {
 		t.Errorf("users %q, want %q", c.SASL.Passwords(), want)
 	}
 	if !slices.Equal(c.EnforceAuth, []string{"sasl", "x509"}) || !c.SASL.Known() || !c.X509.Enabled ||
-		c.X509.SuperUser != "CN=admin" {
+		!slices.Equal(c.X509.SuperUsers, Subjects{"CN=admin"}) {
 		t.Errorf("got %+v", c)
 	}
 	// The message must name the JAAS file, which has the mistake.
@@ -64,6 +64,7 @@ func TestAuthenticationMistakesInTOML(t *testing.T) {
 		{"[sasl]\nusers = { \"bob@secret\" = \"secret2\" }",
 			`f:2: "sasl.users.bob@secret": user names cannot contain @ or /`},
 		{"[sasl]\nsuper_password = 5", `f:2: "sasl.super_password": not a string`},
+		{"[x509]\nsuper_user = [\"CN=al\", \"bob\"]", `f:2: "bob": not the subject of a certificate`},
 		{"[x509]\nsuper_user = \"admin\"", `f:2: "admin": not the subject of a certificate`},
 		{"[sasl]\nkeytab = \"k\"",
 			`f:2: "sasl.principal = ": sasl.keytab needs the server's principal; write it like zookeeper/`},
@@ -89,7 +90,7 @@ func TestAuthenticationInZooCfg(t *testing.T) {
 		"authProvider.3=" + class("Ensemble") +
 		"ensembleAuthName=a, b\njava.security.auth.login.config=jaas.conf\nenforce.auth.enabled=true\n" +
 		"enforce.auth.schemes=sasl, digest\n" +
-		"superUser=bob\nsuperUser.1=al\nX509AuthenticationProvider.superUser=CN=admin\n" +
+		"superUser=bob\nsuperUser.1=al\nX509AuthenticationProvider.superUser=CN=admin\nX509AuthenticationProvider.superUser.2=CN=al,O=x\n" +
 		"SASLAuthenticationProvider.superPassword=s\n")
 	if err != nil || len(warnings) > 0 {
 		t.Fatalf("%v, %v", warnings, err)
@@ -98,8 +99,8 @@ func TestAuthenticationInZooCfg(t *testing.T) {
 		t.Errorf("users %q, want %q", c.SASL.Passwords(), want)
 	}
 	if !slices.Equal(c.EnforceAuth, []string{"sasl", "digest"}) ||
-		!slices.Equal(c.SASL.SuperUsers, []string{"bob", "al"}) ||
-		!slices.Equal(c.EnsembleNames, []string{"a", "b"}) || c.X509 != (X509{true, "CN=admin"}) {
+		!slices.Equal(c.SASL.SuperUsers, []string{"bob", "al"}) || !slices.Equal(c.X509.SuperUsers, Subjects{"CN=admin", "CN=al,O=x"}) ||
+		!slices.Equal(c.EnsembleNames, []string{"a", "b"}) || !c.X509.Enabled {
 		t.Errorf("got %+v", c)
 	}
 	c, _, err = parseZooCfgWith("DigestAuthenticationProvider.enabled=false\n4lw.commands.whitelist=srvr,status")
@@ -141,6 +142,7 @@ func TestAuthenticationMistakesInZooCfg(t *testing.T) {
 		}
 	}
 	for _, test := range []struct{ lines, want string }{
+		{"X509AuthenticationProvider.superUser.old=CN=al\n", "does not end in a number"},
 		{"X509AuthenticationProvider.superUser=admin\n", `there is no super user, because no client can have this name; write it like "CN=admin`},
 		{"DigestAuthenticationProvider.superDigest=secret\n", "there is no super user"},
 		{"client.portUnification=true\n", "no effect without a certificate"},

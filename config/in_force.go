@@ -41,6 +41,13 @@ func describe(key string, value any) inforce.Setting {
 			s.Value = "{" + strings.Join(quoted(slices.Sorted(maps.Keys(v))), " = (secret), ") + " = (secret)}"
 			s.Hidden = fmt.Sprintf("%q", v)
 		}
+	case Subjects:
+		// One subject is the same setting as a string, which is all that some versions know.
+		distinct := slices.Compact(slices.Sorted(slices.Values(v)))
+		if len(distinct) <= 1 {
+			return describe(key, strings.Join(distinct, ""))
+		}
+		return describe(key, distinct)
 	case []string:
 		// No list depends on its order, so the order must not count as a difference.
 		v = slices.Sorted(slices.Values(v))

@@ -59,3 +59,9 @@ func TestDescribeShortensButStillCompares(t *testing.T) {
 func TestEveryPublicSettingExists(t *testing.T) {
 	require.Len(t, inforce.Public(Describe(Defaults())), 21)
 }
+
+func TestOneSuperUserIsDescribedAsAString(t *testing.T) {
+	for want, subjects := range map[string]Subjects{`""`: nil, `"CN=al,O=x"`: {"CN=al,O=x"}, `["CN=al", "CN=bob"]`: {"CN=bob", "CN=al"}} {
+		require.Equal(t, want, describe("x509.super_user", subjects).Value)
+	}
+}

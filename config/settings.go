@@ -15,7 +15,7 @@ import (
 // value. Numbers and durations must be between 'lowest' and 'highest'.
 type setting struct {
 	key             string
-	field           any // *string, *bool, *int, *int64, *uint32, *float64, *time.Duration, *[]string, *map[string]string
+	field           any // *string, *bool, *int, *int64, *uint32, *float64, *time.Duration, *[]string, *Subjects, *map[string]string
 	lowest, highest int64
 	choices         []string
 }

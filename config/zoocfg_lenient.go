@@ -14,7 +14,7 @@ import (
 // If the two interpretations of a line differ, the safer one wins.
 var securitySettings = map[string]string{
 	"skipACL": "no", "allowSaslFailedClients": "false", "letAnySaslUserDoX": "", "superUser": "", "superUser.": "",
-	"DigestAuthenticationProvider.superDigest": "", "SASLAuthenticationProvider.superPassword": "", "X509AuthenticationProvider.superUser": "",
+	"DigestAuthenticationProvider.superDigest": "", "SASLAuthenticationProvider.superPassword": "", x509SuperKey: "", x509SuperKey + ".": "",
 	"sessionRequireClientSASLAuth": "true", "enforce.auth.enabled": "true", authToLocalKey: "",
 
 	"admin.enableServer": "false", "admin.snapshot.enabled": "false", "admin.restore.enabled": "false", "admin.forceHttps": "true",

@@ -29,6 +29,8 @@ var exampleLines = []string{
 	"server.4=d:1:2",
 	"group.1=1:2:3",
 	"timing.ping=33ms",
+	x509SuperKey + "=CN=alice",
+	x509SuperKey + ".1=CN=bob",
 	"authProvider.1=" + authPackage + "X509AuthenticationProvider",
 	"metricsProvider.className=PrometheusMetricsProvider",
 	"metricsProvider.ssl.keyStore.location=k",

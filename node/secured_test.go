@@ -24,7 +24,7 @@ import (
 func TestCertificateIsIdentity(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 1, func(o *Options) {
-		o.Auth = auth.Options{X509: true, X509Super: "CN=bob", Enforce: []string{"x509"}}
+		o.Auth = auth.Options{X509: true, X509Super: []string{"CN=bob"}, Enforce: []string{"x509"}}
 	})
 	c.awaitServing()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

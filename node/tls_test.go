@@ -366,7 +366,7 @@ func TestServersKeysAtAPlainPortGiveOnlyEncryption(t *testing.T) {
 	certs := newCertManager(t, nil)
 	n := newCluster(t, 1, func(o *Options) {
 		o.PeerKeys, o.DialPeer = certs.PlainPortServer(), certs.Dial
-		o.Auth = auth.Options{X509: true, X509Super: "CN=all"}
+		o.Auth = auth.Options{X509: true, X509Super: []string{"CN=all"}}
 		o.Operators = []netip.Prefix{}
 	}).nodes[0]
 	address := n.ClientAddr().String()

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/zabkeeper/zabkeeper/internal/security/policy"
 	"github.com/zabkeeper/zabkeeper/tree"
@@ -24,7 +25,7 @@ func (c certificate) Identify(_ []byte, conn *Connection) ([]tree.Identity, erro
 		return nil, fmt.Errorf("%w: x509: %w", ErrRefused, err)
 	}
 	ids := []tree.Identity{{Scheme: "x509", ID: name}}
-	if super := c.policy.Load().SuperSubject; super != "" && name == super {
+	if slices.Contains(c.policy.Load().SuperSubjects, name) {
 		ids = append(ids, tree.Identity{Scheme: tree.Super.Scheme, ID: name})
 	}
 	return ids, nil

@@ -154,7 +154,7 @@ func TestCertificates(t *testing.T) {
 	if ids, err := p.Identify("x509", []byte("CN=admin"), conn); err != nil || !slices.Equal(texts(ids), []string{`x509:CN=bob,O=Example\, Inc`}) {
 		t.Errorf("an auth request: %v, %v", ids, err)
 	}
-	super := providers(t, Options{X509: true, X509Super: `CN=bob,O=Example\, Inc`})
+	super := providers(t, Options{X509: true, X509Super: []string{"CN=al", `CN=bob,O=Example\, Inc`}})
 	if got := secured(super, conn); !slices.Equal(got, []string{`x509:CN=bob,O=Example\, Inc`, `super:CN=bob,O=Example\, Inc`}) {
 		t.Errorf("the super user: %q", got)
 	}

@@ -83,9 +83,9 @@ type Options struct {
 	// KeepRefused keeps the connection open after a failed login.
 	KeepRefused bool
 
-	// X509 enables the scheme. X509Super is the subject of the super user's certificate.
+	// X509 enables the scheme. X509Super has the subjects of the super users' certificates.
 	X509      bool
-	X509Super string
+	X509Super []string
 
 	// Enforce lists schemes. Until a client has an identity of one of these schemes, it may do nothing but log in. If
 	// the list is empty, every client is allowed.
@@ -106,7 +106,7 @@ type Providers struct {
 func New(o Options) (*Providers, error) {
 	if o.Policy == nil {
 		o.Policy = new(policy.Current)
-		o.Policy.Store(&policy.Policy{SuperDigest: o.SuperDigest, SuperSubject: o.X509Super, SASLSuperUsers: o.SASLSuperUsers})
+		o.Policy.Store(&policy.Policy{SuperDigest: o.SuperDigest, SuperSubjects: o.X509Super, SASLSuperUsers: o.SASLSuperUsers})
 	}
 	d, err := newDigest(o.DigestAlgorithm, o.Policy)
 	if err != nil {

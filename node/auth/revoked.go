@@ -28,7 +28,7 @@ func hasSuperUserName(p *policy.Policy, id tree.Identity) bool {
 	case "sasl", tree.SchemeAnyUser:
 		return slices.Contains(p.SASLSuperUsers, id.ID)
 	case "x509":
-		return id.ID == p.SuperSubject
+		return slices.Contains(p.SuperSubjects, id.ID)
 	case "digest":
 		return p.SuperDigest != "" && digestUser(id.ID) == digestUser(p.SuperDigest)
 	}

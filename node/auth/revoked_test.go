@@ -10,7 +10,7 @@ import (
 )
 
 func TestSuperUsersAreRevokedByName(t *testing.T) {
-	before := &policy.Policy{SuperDigest: "super:old", SuperSubject: "CN=admin", SASLSuperUsers: []string{"admin"}}
+	before := &policy.Policy{SuperDigest: "super:old", SuperSubjects: []string{"CN=admin"}, SASLSuperUsers: []string{"admin"}}
 	newPassword := *before
 	newPassword.SuperDigest = "super:new"
 	for _, id := range []tree.Identity{{Scheme: "digest", ID: "super:old"}, {Scheme: "x509", ID: "CN=admin"}, {Scheme: "sasl", ID: "admin"}} {

@@ -15,8 +15,8 @@ import (
 type Policy struct {
 	Passwords *sasl.DigestMD5 // nil if no user has one
 
-	SuperDigest    string // user:hash; "" for none
-	SuperSubject   string // the subject of a certificate; "" for none
+	SuperDigest    string   // user:hash; "" for none
+	SuperSubjects  []string // of certificates
 	SASLSuperUsers []string
 	BackupUsers    []string // scheme:id
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/zabkeeper/zabkeeper/internal/settings/inforce"
 	"github.com/zabkeeper/zabkeeper/node/clients"
 	"github.com/zabkeeper/zabkeeper/node/internal/topserver"
 	"github.com/zabkeeper/zabkeeper/node/top"
@@ -17,6 +18,10 @@ func (n *Node) newTopServer() *topserver.Server {
 	ask := func(ctx context.Context, to zxid.ServerID, question []byte) ([]byte, error) {
 		return n.transport.Request(ctx, to, question)
 	}
+	var inForce func() []inforce.Setting
+	if n.opt.InForce != nil {
+		inForce = n.settingsInForce
+	}
 	return topserver.NewServer(topserver.Options{
 		ID:      n.opt.ID,
 		Engine:  n.engine,
@@ -24,7 +29,7 @@ func (n *Node) newTopServer() *topserver.Server {
 		Clients: n.clients,
 		Ask:     ask,
 		Command: func(c *clients.Conn, line string) string { return n.monitor.RunOperatorCommand(c, line) },
-		InForce: n.opt.InForce,
+		InForce: inForce,
 		Log:     n.log,
 	})
 }

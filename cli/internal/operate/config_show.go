@@ -1,8 +1,10 @@
 package operate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -26,6 +28,9 @@ func ConfigShow(env *cluster.Environment) *cobra.Command {
 applied. Those that differ come last, with a line for each value. The servers compare
 passwords and other secrets among themselves, and report only whether they differ.
 
+A limit that a server has derived is marked as automatic. Only the written values are
+compared, and never those that belong to one server, such as its number or its certificate.
+
 It needs admin rights at one server, which asks the others.
 
 Exit status: 0 if every member has answered, 1 if not.`,
@@ -41,6 +46,7 @@ Exit status: 0 if every member has answered, 1 if not.`,
 			if err != nil {
 				return err
 			}
+			inforce.ExcuseOwnKeys(answer.Settings)
 			if output == console.Text {
 				_, err = fmt.Fprint(env.Stdout, describeSettings(answer.Settings))
 			} else {
@@ -64,21 +70,54 @@ Exit status: 0 if every member has answered, 1 if not.`,
 func describeSettings(rows []inforce.Row) string {
 	var same, different strings.Builder
 	for _, row := range rows {
-		for _, v := range row.Values {
-			line := wording.PrintableLine(row.Key + " = " + v.Text)
-			if !row.Differs {
-				same.WriteString(line + "\n")
-				continue
+		out := &same
+		if row.Differs {
+			out = &different
+		}
+		lines := linesOf(row)
+		for _, l := range lines {
+			var marks []string
+			if l.automatic {
+				marks = append(marks, "automatic")
 			}
-			var servers []string
-			for _, number := range v.Servers {
-				servers = append(servers, fmt.Sprint("server ", number))
+			if row.Differs {
+				marks = append(marks, "differs")
 			}
-			fmt.Fprintf(&different, "%s  # differs: %s\n", line, strings.Join(servers, ", "))
+			comment := strings.Join(marks, ", ")
+			if len(lines) > 1 {
+				comment = strings.TrimPrefix(comment+": "+strings.Join(l.servers, ", "), ": ")
+			}
+			if comment != "" {
+				comment = "  # " + comment
+			}
+			out.WriteString(wording.PrintableLine(row.Key+" = "+l.value) + comment + "\n")
 		}
 	}
 	if different.Len() > 0 {
 		same.WriteString("\n")
 	}
 	return same.String() + different.String()
+}
+
+// settingLine names the servers on which the same value is in force.
+type settingLine struct {
+	value     string
+	automatic bool
+	servers   []string
+}
+
+func linesOf(row inforce.Row) (all []settingLine) {
+	for _, written := range row.Values {
+		var lines []settingLine
+		for _, number := range written.Servers {
+			value := cmp.Or(row.Automatic[number], written.Text)
+			i := slices.IndexFunc(lines, func(l settingLine) bool { return l.value == value })
+			if i < 0 {
+				i, lines = len(lines), append(lines, settingLine{value: value, automatic: value != written.Text})
+			}
+			lines[i].servers = append(lines[i].servers, fmt.Sprint("server ", number))
+		}
+		all = append(all, lines...)
+	}
+	return all
 }

@@ -18,6 +18,8 @@ type Setting struct {
 	Value string `json:"value"` // as in TOML, but without secrets, and shortened if it is long
 	// Hidden is the whole value if Value leaves something out, and otherwise empty. It may be a secret, until Seal replaces it.
 	Hidden string `json:"hidden,omitempty"`
+	// Automatic is the value in force, if the server has derived another one than Value. It is not compared, because machines differ.
+	Automatic string `json:"automatic,omitempty"`
 }
 
 // Seal replaces each hidden value by a hash. The nonce is new for each comparison, so that no hash recurs.
@@ -38,6 +40,8 @@ type Row struct {
 	Key     string  `json:"key"`
 	Differs bool    `json:"differs"`
 	Values  []Value `json:"values"`
+	// Automatic has the derived values by server; see Setting.
+	Automatic map[uint32]string `json:"automatic,omitempty"`
 }
 
 // Value names the servers that have the same value. Two values with the same Text differ in what it leaves out.
@@ -64,10 +68,17 @@ func Compare(servers map[uint32][]Setting) (rows []Row) {
 	for _, key := range slices.Sorted(maps.Keys(byKey)) {
 		var values []Value
 		var distinct []Setting // one for each of the values
+		var automatic map[uint32]string
 		for _, number := range numbers {
 			s, has := byKey[key][number]
 			if !has {
 				s.Value = Absent
+			}
+			if s.Automatic != "" {
+				if automatic == nil {
+					automatic = map[uint32]string{}
+				}
+				automatic[number], s.Automatic = s.Automatic, ""
 			}
 			if i := slices.Index(distinct, s); i >= 0 {
 				values[i].Servers = append(values[i].Servers, number)
@@ -76,7 +87,7 @@ func Compare(servers map[uint32][]Setting) (rows []Row) {
 			distinct = append(distinct, s)
 			values = append(values, Value{s.Value, []uint32{number}})
 		}
-		rows = append(rows, Row{key, len(values) > 1, values})
+		rows = append(rows, Row{key, len(values) > 1, values, automatic})
 	}
 	return rows
 }

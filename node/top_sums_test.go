@@ -114,3 +114,14 @@ func TestProbesAreNoClients(t *testing.T) {
 	c.openSession(client.Options{Dialer: c.nodes[0].dialerFrom("10.0.0.1"), SessionTimeout: time.Minute}, "alice")
 	require.Equal(t, 1, *c.nodes[0].askSelf(t).Figures.Clients)
 }
+
+func TestPingsAreNoReadsForPeople(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	c.awaitServing()
+	n := c.nodes[0]
+	c.openSession(client.Options{Dialer: n.dialerFrom("10.0.0.1"), SessionTimeout: 4 * time.Second}, "alice")
+	before := n.askSelf(t).Figures.Reads
+	processes.Eventually(t, "ZooKeeper's metrics count a ping", func() bool { return int64(n.clients.Counters.Reads.Get().Count) > before })
+	require.Equal(t, before, n.askSelf(t).Figures.Reads)
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/zabkeeper/zabkeeper/client"
+	"github.com/zabkeeper/zabkeeper/internal/security/sasl"
 	"github.com/zabkeeper/zabkeeper/node/auth"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/node/top"
@@ -200,4 +201,31 @@ func TestAnExpiryIsLoggedWithItsClient(t *testing.T) {
 	if len(log.lines) != 1 || !strings.Contains(log.lines[0], want) || !strings.Contains(log.lines[0], `"ephemerals":1,"paths":"/lock"`) {
 		t.Errorf("%q", log.lines)
 	}
+}
+
+func TestARefusedLoginIsNoExpiry(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, func(o *Options) {
+		o.Auth = auth.Options{SASL: true, Mechanisms: []sasl.Mechanism{sasl.NewDigestMD5(map[string]string{"bob": "right"})}}
+	})
+	c.awaitServing()
+	for _, n := range c.nodes { // the leader and its followers
+		_, err := client.Dial(t.Context(), client.Options{
+			Servers:        []string{"127.0.0.1:1"},
+			Dialer:         n.dialerFrom("10.0.0.7"),
+			SessionTimeout: 4 * time.Second,
+			SASL:           &client.SASL{User: "bob", Password: "wrong"},
+		})
+		require.ErrorIs(t, err, client.ErrAuthFailed)
+	}
+	var all, reported uint64
+	processes.Eventually(t, "the sessions have ended", func() bool {
+		all, reported = 0, 0
+		for _, n := range c.nodes {
+			all += n.engine.Counters.Expired.Load()
+			reported += n.engine.Counters.ExpiredInUse.Load()
+		}
+		return all >= 3
+	})
+	require.Zero(t, reported)
 }

@@ -86,7 +86,13 @@ type Expiry struct {
 	SilenceMs  int64    // for how long its client was silent; 0 if another server decided
 	Ephemerals int      // how many znodes ended with it
 	Examples   []string // the paths of the first few
+	// LoginRefused is set if the session was never used, because a server refused its login. Only the leader knows that.
+	LoginRefused bool
 }
+
+// LoginRefusedMark says, in a server's report of active sessions, that it has refused the login of the next one. No session has
+// this number, so a leader that does not know the mark skips it.
+const LoginRefusedMark uint64 = 0
 
 // Ending says why a session ended: its client closed it, it expired, or an operator ended it.
 type Ending string

@@ -136,6 +136,9 @@ func (c *Conn) answerRequest(r *pipeline.Request, permits *budget.Permits) (answ
 	case r.Code == wire.OK && r.Op.Class() == wire.ClassWatch:
 		return c.handleWatchRequest(r, header)
 	}
+	if isFatalAuthError(r.Code) {
+		c.noteRefusedLogin()
+	}
 	reply := c.out.BeginReply(header)
 	c.appendReplyBody(r, reply)
 	c.recordReadReply(r, reply.End())
@@ -184,7 +187,7 @@ func appendSyncReply(request []byte, reply output.Reply) {
 func (c *Conn) recordReadReply(r *pipeline.Request, size int) {
 	c.cost += 1 + size>>10 // copying a KiB takes about as long as visiting a znode
 	took := c.countReply(r, c.s.state.Current().Zxid, size, c.coarseNow(c.s.host))
-	c.stats.ObserveReadLatency(took)
+	c.stats.ObserveReadLatency(r.Op, took)
 	c.enforceOutputLimit()
 }
 

@@ -14,6 +14,7 @@ func (s *Service) SweepTimeouts(every time.Duration) (activeSessions []uint64) {
 	now := s.host.Now()
 	activeSessions = s.sweepConnections(now)
 	activeSessions = append(activeSessions, s.takeActivityOfClosedConns(now)...)
+	activeSessions = append(activeSessions, s.refused.takeReports()...)
 
 	pauseMax := every + time.Duration(clock.PauseMax)*time.Millisecond
 	for _, session := range s.locals.Expire(now, pauseMax) {

@@ -24,6 +24,7 @@ type Counters struct {
 	Learned                 atomic.Uint64   // records that were applied while another server led
 	Batches                 latency.Numbers // records that one fsync covered
 	Expired                 atomic.Uint64   // sessions that this server expired
+	ExpiredInUse            atomic.Uint64   // the same, without those whose logins were refused
 	Scrubs                  atomic.Uint64   // complete checks of all stored files for damage
 	Proposals               Proposals
 	FollowerSync            latency.Meter // how long a voter took from choosing a leader until it served clients

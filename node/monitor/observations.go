@@ -164,7 +164,7 @@ func (m *Monitor) reportLowFileDescriptors(found *observations) {
 // ownStatistics returns the figures for the web page and 'zabkeeper status'.
 func (m *Monitor) ownStatistics() *diagnosis.Figures {
 	m.clients.FlushConnCounters()
-	reads := m.clients.Counters.Reads.Get()
+	reads := m.clients.Counters.ReadsWithoutPings.Get()
 	writes := m.clients.Counters.Writes.Get()
 	f := &diagnosis.Figures{
 		UptimeMs: time.Since(m.started).Milliseconds(),

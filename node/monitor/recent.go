@@ -73,7 +73,7 @@ func (m *Monitor) sampleCounters() counts {
 	c := counts{
 		elections:  e.Elections.Load(),
 		pauses:     e.Pauses.Get().Count,
-		expired:    e.Expired.Load(),
+		expired:    e.ExpiredInUse.Load(),
 		fsyncs:     countSlow(e.Fsync.Get(), slowSync),
 		writes:     countSlow(m.clients.Counters.Writes.Get(), slowWrite),
 		longFsyncs: e.LongFsyncs.Load(),

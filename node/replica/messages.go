@@ -14,7 +14,7 @@ import (
 const (
 	// TransactionRequest carries clients' framed transactions. Seq is the last record that the sender has applied.
 	TransactionRequest zab.Kind = leaderport.TransactionRequest
-	// SessionTouch carries the sessions whose clients were active recently, as u64 each.
+	// SessionTouch carries the sessions whose clients were active recently, as u64 each; see also tree.LoginRefusedMark.
 	SessionTouch zab.Kind = leaderport.SessionTouch
 	// ElectionCall asks the leader to step down, so that a new election starts.
 	ElectionCall zab.Kind = leaderport.ElectionCall

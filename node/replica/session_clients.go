@@ -92,7 +92,8 @@ func (r *Replica) queueExpiryReport(txn *tree.Transaction, res *tree.Result) {
 		Examples:   slices.Clone(res.Ephemerals[:min(len(res.Ephemerals), expiryExamples)]),
 	}
 	if r.expiry != nil {
-		expiry.SilenceMs = int64(r.expiry.silences[res.Session.ID])
+		due := r.expiry.silences[res.Session.ID]
+		expiry.SilenceMs, expiry.LoginRefused = int64(due.silence), due.loginRefused
 	}
 	r.expired = append(r.expired, expiry)
 }

@@ -23,9 +23,9 @@ type sessionTracker struct {
 	// the earlier one, so an entry counts only if deadline.bucket agrees. All buckets before nextBucket are done.
 	buckets    map[int64][]uint64
 	nextBucket int64
-	// silences holds, for each session that this leader has proposed to close, how long its client was silent. It is
-	// used only for logging.
-	silences map[uint64]clock.Millis
+	// silences holds, for each session that this leader has proposed to close, how its client fell silent. It is
+	// used only for reports.
+	silences map[uint64]overdue
 
 	// lastScanned is the last session that the scan has reached. The field 'scanned' is set once it has reached all
 	// sessions.
@@ -36,6 +36,7 @@ type sessionTracker struct {
 type deadline struct {
 	timeout    clock.Millis
 	lastActive clock.Millis
+	refusedAt  clock.Millis // when a server reported a refused login; 0 for never
 	bucket     int64
 	attaches   int       // the number of attaches that are ordered, but not applied
 	lastAttach zxid.Zxid // the last creation or attach that this leader has applied; 0 for none
@@ -48,7 +49,7 @@ func newSessionTracker(granularity, reportDelay, now clock.Millis) *sessionTrack
 		start:       now,
 		sessions:    make(map[uint64]*deadline),
 		buckets:     make(map[int64][]uint64),
-		silences:    make(map[uint64]clock.Millis),
+		silences:    make(map[uint64]overdue),
 		nextBucket:  int64(now / granularity),
 	}
 }
@@ -139,8 +140,9 @@ func (e *sessionTracker) nextDue() clock.Millis {
 
 // overdue is a session whose client has been silent for too long.
 type overdue struct {
-	session uint64
-	silence clock.Millis
+	session      uint64
+	silence      clock.Millis
+	loginRefused bool
 }
 
 // takeExpired removes and returns the expired sessions, up to the given number. Call it again for the remaining ones.
@@ -154,7 +156,8 @@ func (e *sessionTracker) takeExpired(now clock.Millis, limit int) (out []overdue
 			}
 			if d := e.sessions[s]; d != nil && d.bucket == e.nextBucket && d.attaches == 0 {
 				delete(e.sessions, s)
-				out = append(out, overdue{s, now - d.lastActive})
+				gaveUp := d.refusedAt != 0 && d.lastActive-d.refusedAt < d.timeout // or else it has come back with another login
+				out = append(out, overdue{s, now - d.lastActive, gaveUp})
 			}
 		}
 		delete(e.buckets, e.nextBucket)

@@ -19,7 +19,7 @@ func TestReattachingShortensADeadline(t *testing.T) {
 	if due := e.takeExpired(700, 10); len(due) != 0 {
 		t.Errorf("expired at 700, %v; its time is 500 from 200 on", due)
 	}
-	if due := e.takeExpired(720, 10); len(due) != 1 || due[0] != (overdue{7, 520}) {
+	if due := e.takeExpired(720, 10); len(due) != 1 || due[0] != (overdue{7, 520, false}) {
 		t.Errorf("due at 720: got %v, want session 7", due)
 	}
 	e.add(7, 500, 1000)

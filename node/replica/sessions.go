@@ -11,8 +11,8 @@ import (
 // TouchSessions reports the sessions whose clients were active on this server since the last call.
 func (r *Replica) TouchSessions(sessions []uint64) {
 	if r.expiry != nil {
-		for _, s := range sessions {
-			r.touchSession(s)
+		for i, s := range sessions {
+			r.takeSessionReport(s, i > 0 && sessions[i-1] == tree.LoginRefusedMark)
 		}
 		return
 	}
@@ -28,8 +28,17 @@ func (r *Replica) touchEncodedSessions(b []byte) {
 	if r.expiry == nil {
 		return
 	}
-	for ; len(b) >= 8; b = b[8:] {
-		r.touchSession(binary.LittleEndian.Uint64(b))
+	for isRefused := false; len(b) >= 8; b = b[8:] {
+		s := binary.LittleEndian.Uint64(b)
+		r.takeSessionReport(s, isRefused)
+		isRefused = s == tree.LoginRefusedMark
+	}
+}
+
+func (r *Replica) takeSessionReport(session uint64, isRefused bool) {
+	r.touchSession(session)
+	if d := r.expiry.sessions[session]; isRefused && d != nil {
+		d.refusedAt = r.now
 	}
 }
 
@@ -60,7 +69,7 @@ func (r *Replica) expireSessions() {
 		if _, exists := r.state.Tree.Session(s); !exists || r.state.Tree.FromOriginal(s) {
 			continue // copying has removed the session, or it is up to the original cluster to end it
 		}
-		r.expiry.silences[s] = due.silence
+		r.expiry.silences[s] = due
 		closing := tree.Transaction{Op: tree.OpCloseSession, Session: s, Identities: r.state.IdentitiesOf(s)}
 		r.proposeOrQueue(tree.AppendTransaction(nil, &closing))
 	}

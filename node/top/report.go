@@ -10,6 +10,9 @@ type Report struct {
 	Slowed    []ThrottledClient `json:"slowed"`
 	// PauseMs is how long to wait between reports so that they cost a server about 1 % of a CPU.
 	PauseMs int64 `json:"pause_ms"`
+	// Estimated names the Columns whose counts in subtrees may come from samples. Rates always do.
+	Estimated []string `json:"estimated,omitempty"`
+	OnlyUsers bool     `json:"only_users,omitempty"` // the server has obeyed Query.OnlyUsers
 }
 
 // Row is a session, an address or a subtree.

@@ -71,6 +71,8 @@ type Query struct {
 	Depth int    `json:"depth,omitempty"` // how many levels of subtrees below Path to show
 	Limit int    `json:"limit,omitempty"` // rows of each table
 	Sort  string `json:"sort,omitempty"`  // one of Columns; "" means the top rows of all columns
+	// OnlyUsers leaves out the sessions that do not use the subtree, and counts only what the others have there.
+	OnlyUsers bool `json:"only_users,omitempty"`
 }
 
 // Defaults and limits.
@@ -96,7 +98,7 @@ const (
 
 // WithDefaults returns the query with the default in place of each zero value.
 func (q Query) WithDefaults() Query {
-	return Query{cmp.Or(q.Path, "/"), cmp.Or(q.Depth, DefaultDepth), cmp.Or(q.Limit, DefaultLimit), q.Sort}
+	return Query{cmp.Or(q.Path, "/"), cmp.Or(q.Depth, DefaultDepth), cmp.Or(q.Limit, DefaultLimit), q.Sort, q.OnlyUsers}
 }
 
 // Timeout returns how long each server may take.

@@ -44,5 +44,7 @@ type Counters struct {
 	Watchers      [5]latency.Numbers                        // how many clients each event was for, by its type
 	Ensemble      struct{ Right, Wrong, Any atomic.Uint64 } // requests with the name of an ensemble
 
+	ReadsWithoutPings latency.Meter // for people; Reads includes pings, as in ZooKeeper
+
 	declared [metricsMax]atomic.Uint64 // the metrics that have no field of their own
 }

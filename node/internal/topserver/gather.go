@@ -43,6 +43,7 @@ func (s *Server) buildReport(ctx context.Context, q *peerRequest, others []membe
 		}
 	}
 	r.Servers = statesOf(parts)
+	r.Estimated = estimatedColumns(&r.Total, parts)
 	return &top.Answer{Servers: r.Servers, Report: r}, nil
 }
 
@@ -53,6 +54,9 @@ func (s *Server) mergeReplies(q *peerRequest, parts []serverReply, withSizes boo
 	sessions, addresses, subtrees := table{}, table{}, table{}
 	for _, p := range parts {
 		if p.Report != nil {
+			if q.Query.OnlyUsers && !p.Report.OnlyUsers {
+				p.Report.Clients, p.Report.Addresses = withTrafficOnly(p.Report.Clients), withTrafficOnly(p.Report.Addresses)
+			}
 			sessions.addAll(p.Report.Clients)
 			addresses.addAll(p.Report.Addresses)
 			subtrees.addAll(p.Report.Subtrees)

@@ -35,6 +35,7 @@ type measurement struct {
 	total                         top.Usage
 	sessions, addresses, subtrees table
 	active                        map[uint64]*top.Row // sessions with traffic that are not in the tables yet
+	candidates                    []candidate         // for Query.OnlyUsers
 	pause                         time.Duration
 	hasDropped                    bool // a table has reached its limit, so rows are missing or too low
 }
@@ -55,8 +56,9 @@ func (s *Server) measure(q *peerRequest, covers func(zxid.ServerID) bool) *measu
 	m.addTraffic()
 	s.eachSession(covers, m.measureSession)
 	for id, r := range m.active { // these sessions have ended or moved to another server
-		m.addSession(id, r, r.Address)
+		m.addSession(candidate{row: r, address: r.Address, id: id})
 	}
+	m.addUsers()
 	s.withStateReadLocked(func(st *replica.State) {
 		s.State.Watches.Lock()
 		defer s.State.Watches.Unlock()
@@ -102,7 +104,9 @@ func (m *measurement) measureSession(st *replica.State, sess *session) {
 	delete(m.active, sess.id)
 	r.Address, r.Identities, r.Server, r.Sessions = sess.address(), firstIdentities(sess.client.Identities), uint32(sess.server), 1
 	znodes := st.Tree.EphemeralBytesOf(sess.id)
+	c := candidate{row: r, address: sess.client.Address, id: sess.id}
 	if sess.conn != nil {
+		c.connection = sess.conn.ID()
 		m.s.State.Watches.Lock()
 		count, bytes := st.Watches.Of(sess.conn.WatcherID())
 		m.s.State.Watches.Unlock()
@@ -119,13 +123,21 @@ func (m *measurement) measureSession(st *replica.State, sess *session) {
 			m.addUsageToAncestors(path, &top.Usage{Ephemerals: float64(sampleEvery)}, 0)
 		}
 	}
-	m.addSession(sess.id, r, sess.client.Address)
+	m.addSession(c)
 }
 
-func (m *measurement) addSession(id uint64, r *top.Row, address string) {
+func (m *measurement) addSession(c candidate) {
 	m.pause += pausePerSession
-	addUsage(&m.total, &r.Usage)
-	r.Session = sessionText(id)
+	addUsage(&m.total, &c.row.Usage)
+	c.row.Session = sessionText(c.id)
+	if m.query.OnlyUsers {
+		m.candidates = append(m.candidates, c)
+	} else {
+		m.addClientRows(c.row, c.address)
+	}
+}
+
+func (m *measurement) addClientRows(r *top.Row, address string) {
 	m.addRowWithPruning(m.sessions, r, sessionRowsMax)
 	if address != "" {
 		m.addRowWithPruning(m.addresses, &top.Row{Address: address, Usage: r.Usage}, addressesMax)
@@ -195,6 +207,7 @@ func (m *measurement) report(limit int) (r *top.Report, isPartial bool) {
 		Addresses: rows(m.addresses),
 		Subtrees:  rows(m.subtrees),
 		PauseMs:   m.pause.Milliseconds(),
+		OnlyUsers: m.query.OnlyUsers,
 	}
 	// A server that asks for no recount relies on getting these rows.
 	for _, path := range append([]string{m.query.Path}, m.extraPaths...) {

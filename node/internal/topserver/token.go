@@ -47,7 +47,7 @@ func (t *tokens) add(digest string) {
 
 // authorize returns why the holder of a request's token may not send that request, or nil if it may.
 func (t *tokens) authorize(r *top.Request) error {
-	if r.Op != top.OpCheck && r.Op != top.OpReport && r.Op != top.OpOwner {
+	if r.Op != top.OpCheck && r.Op != top.OpReport && r.Op != top.OpOwner && r.Op != top.OpAddresses {
 		return fmt.Errorf("%w: a token only shows clients", top.ErrNotOperator)
 	}
 	digest := digestOf(r.Token)

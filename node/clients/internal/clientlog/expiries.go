@@ -45,6 +45,9 @@ func NewExpiries() Expiries {
 
 // Add logs an expiry.
 func (x *Expiries) Add(log *zerolog.Logger, expiry *tree.Expiry, now time.Duration) {
+	if expiry.LoginRefused { // the refusal is in the log already
+		return
+	}
 	address := cmp.Or(expiry.Client.Address, "unknown")
 	if !x.lines.AllowAt(now) {
 		if x.burst == nil {

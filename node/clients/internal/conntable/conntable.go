@@ -67,6 +67,9 @@ type Limit struct {
 	Setting     string
 }
 
+// Own is the address for connections within this process. They need no file descriptors, and no limit counts them.
+const Own = "this process"
+
 // Add adds a connection from the given address, and returns nil. Before the connection becomes visible, Add passes its
 // new number to the callback. If a limit is reached, Add returns that limit instead.
 func (t *Table[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
@@ -75,9 +78,10 @@ func (t *Table[C]) Add(c C, host string, prepare func(id uint64)) *Limit {
 	switch {
 	case t.serving.ShutdownStage() == serving.Stopped:
 		return &Limit{}
+	case host == Own:
 	case t.perHostMax > 0 && t.byHost[host] >= t.perHostMax:
 		return &Limit{t.perHostMax, "max_client_connections"}
-	case t.totalMax > 0 && len(t.byID) >= t.totalMax:
+	case t.totalMax > 0 && len(t.byID)-t.byHost[Own] >= t.totalMax:
 		return &Limit{t.totalMax, "max_connections, LimitNOFILE"}
 	}
 	t.next++

@@ -33,6 +33,7 @@ type Conn struct {
 
 	// These fields count the requests that FlushCounters has not yet added to the shared counters.
 	readLatency latency.Sum
+	pingLatency latency.Sum
 	readBytes   counters.NamespaceTally
 	operations  counters.OperationTally
 
@@ -113,7 +114,13 @@ func (c *Conn) CountReply(r *pipeline.Request, z zxid.Zxid, bytes int, now time.
 }
 
 // ObserveReadLatency counts the latency of a request that needed no transaction.
-func (c *Conn) ObserveReadLatency(took time.Duration) { c.readLatency.Add(took) }
+func (c *Conn) ObserveReadLatency(op wire.OpCode, took time.Duration) {
+	if op == wire.OpPing {
+		c.pingLatency.Add(took)
+	} else {
+		c.readLatency.Add(took)
+	}
+}
 
 // CountReadBytes counts the result of a read for its namespace.
 func (c *Conn) CountReadBytes(path []byte, bytes int) { c.readBytes.Add(path, bytes) }
@@ -138,7 +145,12 @@ func (c *Conn) CountEvents(count, bytes int) {
 func (c *Conn) FlushCounters() {
 	if c.readLatency.Count > 0 {
 		c.counters.Reads.MergeSumOnly(c.readLatency)
+		c.counters.ReadsWithoutPings.MergeSumOnly(c.readLatency)
 		c.readLatency = latency.Sum{}
+	}
+	if c.pingLatency.Count > 0 {
+		c.counters.Reads.MergeSumOnly(c.pingLatency)
+		c.pingLatency = latency.Sum{}
 	}
 	c.readBytes.Flush()
 	c.operations.Flush(&c.counters.Operations)

@@ -50,6 +50,7 @@ func (p *process) serveAdmin(port *httpPort, n *node.Node) error {
 		Status:   n.DialInternal,
 		Others:   others,
 		Sessions: n.SessionReporter(),
+		Serves:   n.ServesReadWrite,
 		Write:    c.Admin.Write,
 
 		FrameBytesMax: c.FrameBytesMax,

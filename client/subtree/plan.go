@@ -389,7 +389,7 @@ func (p *planner) checkCounters(ctx context.Context) error {
 // judgeCounters returns an error if the input states one of the counters that cannot be raised. The others are only
 // guessed from names that may not be sequential, so it announces and forgets them.
 func (im *Import) judgeCounters(failed []*lowCounter) error {
-	const waiver = "; to import without the counters, use --counter-steps 0"
+	const waiver = "; to import without the counters, run 'zabkeeper import' with --counter-steps 0"
 	if i := slices.IndexFunc(failed, func(l *lowCounter) bool { return l.stated }); i >= 0 {
 		return fmt.Errorf("%w"+waiver, failed[i].failure())
 	}

@@ -21,6 +21,7 @@ type child struct {
 	Place int    `json:"place,omitempty"` // its position in the queue of a lock, from 1
 	// Participant is the name that a contender for a lock has stored, such as host:pid.
 	Participant string `json:"participant,omitempty"`
+	OfHolder    bool   `json:"of_holder,omitempty"` // see takeHoldersReadLocks
 	kind
 }
 
@@ -50,6 +51,7 @@ type listing struct {
 	More     bool    `json:"more"`
 	Count    int32   `json:"count"` // the number of all children, not only those on this page
 	Lock     *lock   `json:"lock,omitempty"`
+	Note     string  `json:"note,omitempty"` // for a lock whose holders cannot be told
 }
 
 // listChildren returns a listing. Finding the kinds takes one request for each child, so the browser asks for them only
@@ -62,7 +64,10 @@ func listChildren(ctx context.Context, c *client.Client, r *http.Request) (any, 
 	if err == nil && list.Count <= queueMax && prefix+after != "" {
 		first, err = listPage(ctx, c, dir, "", "")
 	}
-	if err == nil && list.Count <= queueMax && slices.ContainsFunc(first.Children, looksLikeParticipant) {
+	if err == nil {
+		list.Note, err = noteOnCuratorSemaphore(ctx, c, dir, first.Children)
+	}
+	if err == nil && list.Note == "" && list.Count <= queueMax && slices.ContainsFunc(first.Children, looksLikeParticipant) {
 		skip, _ := strconv.Atoi(r.FormValue("skip")) // 0 after an error
 		err = list.convertToLockQueue(ctx, c, dir, prefix, skip)
 	}

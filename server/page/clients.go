@@ -21,12 +21,29 @@ const (
 	idleTimeout        = time.Minute // a browser's session ends after this long without requests
 	clientsMax         = 100
 	sessionsPerHostMax = 10 // sessions per address
+	// questionsMax limits the connections without a session, for the cluster's state and for Top. The server's limits on
+	// connections do not count those of the page.
+	questionsMax = 64
 )
 
 var (
-	errLogin   = errors.New("log in with digest or sasl, a user and a password")
-	errTooMany = errors.New("too many browsers are waiting for this server; try again")
+	errLogin     = errors.New("log in with digest or sasl, a user and a password")
+	errTooMany   = errors.New("the page has used up its own connections, because too many browsers are waiting for it; try again")
+	errNoSession = errors.New("this server serves clients, but has not given the page a session, for example because it is short of memory " +
+		"or throttles new connections; its log names the cause")
 )
+
+// beginQuestion reports whether the page may open a connection without a session. If so, call endQuestion afterwards.
+func (p *Page) beginQuestion() bool {
+	select {
+	case p.questions <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (p *Page) endQuestion() { <-p.questions }
 
 // sessionPool holds the sessions of browsers by address, certificate and login.
 type sessionPool struct {

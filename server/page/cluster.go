@@ -30,6 +30,11 @@ var errSilent = errors.New("it has not answered a question about itself in time,
 // serveClusterStatus responds with the state of each member, and the same verdict as 'zabkeeper status'. It uses that command's
 // timeout, so that both report the same servers as down.
 func (p *Page) serveClusterStatus(w http.ResponseWriter, r *http.Request) {
+	if !p.beginQuestion() {
+		respondError(w, errTooMany)
+		return
+	}
+	defer p.endQuestion()
 	own := remote.Asker{Dial: p.opt.Status, Timeout: remote.AskTime}.Server(r.Context(), "")
 	if own.Self == nil { // without this server's reply, the members are unknown
 		respondError(w, errSilent)

@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	errUnknownOutcome = errors.New("the change was sent, but not confirmed, so its outcome is unknown; " +
-		"it may still take effect; look before you try again")
+	errUnknownOutcome = errors.New("the change was sent, but not confirmed, so its outcome is unknown; it may still take effect")
+	errPartial        = errors.New("the import has stopped after its znodes; import again to see what is left")
 	// It is in the past tense, because the page goes on showing it after the server has recovered.
 	errNotSent = errors.New("nothing was saved, because this server had no leader or was still catching up at that moment; try again")
 	errSlow    = fmt.Errorf("the server is working, but needs more than the %v that the page allows", requestTimeout)
@@ -112,5 +112,5 @@ func respondError(w http.ResponseWriter, err error) {
 	_ = json.NewEncoder(w).Encode(struct {
 		Error       string `json:"error"`
 		Unconfirmed bool   `json:"unconfirmed,omitempty"` // the change may have taken effect
-	}{text, errors.Is(err, errUnknownOutcome)})
+	}{text, errors.Is(err, errUnknownOutcome) || errors.Is(err, errPartial)})
 }

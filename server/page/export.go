@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net/http"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/client"
@@ -45,7 +46,7 @@ func (p *Page) exportSubtree(ctx context.Context, c *client.Client, r *http.Requ
 	lines, denied := []json.RawMessage{}, []string{}
 	firstLine := subtree.FirstLineOf(root)
 	size := len(firstLine + "\n" + subtree.LastLine + "\n")
-	var cost importCost
+	cost := importCost{grantBytes: map[string]int{}}
 	// The function for denied znodes cannot return an error, so it ends the export in this way.
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -91,6 +92,8 @@ func (p *Page) exportSubtree(ctx context.Context, c *client.Client, r *http.Requ
 type importCost struct {
 	requestBytes int
 	counterSteps int64
+	// grantBytes has the cost of a temporary ACL, by the paths of the znodes that would need one to get children.
+	grantBytes map[string]int
 }
 
 func (cost *importCost) add(root string, n *subtree.Node) {
@@ -108,6 +111,15 @@ func (cost *importCost) add(root string, n *subtree.Node) {
 	}
 	create.ACL = wire.NewACLs(acl...)
 	cost.requestBytes += len(create.Append(wire.AppendMultiOp(nil, wire.OpCreate)))
+	if !slices.ContainsFunc(acl, func(entry client.ACL) bool { return entry.Perms&client.PermCreate != 0 }) {
+		const temporaryEntryBytes = 100
+		restore := wire.SetACLRequest{Path: create.Path, ACL: create.ACL}
+		cost.grantBytes[n.Path] = temporaryEntryBytes + len(restore.Append(wire.AppendMultiOp(nil, wire.OpSetACL)))
+	}
+	if parent := path.Dir(n.Path); n.Path != "/" {
+		cost.requestBytes += cost.grantBytes[parent]
+		delete(cost.grantBytes, parent)
+	}
 	if n.TTLMs != 0 {
 		cost.requestBytes += binary.Size(n.TTLMs)
 	}

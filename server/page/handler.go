@@ -29,7 +29,9 @@ type Options struct {
 	Others client.Dialer
 	// Sessions has the sessions, which the page filters by what a browser may see.
 	Sessions top.Sessions
-	Write    bool // allow changes of nodes
+	// Serves reports whether this server serves clients; nil if that is unknown.
+	Serves func() bool
+	Write  bool // allow changes of nodes
 	// FrameBytesMax is the longest request that this server accepts; 0 means the default.
 	FrameBytesMax int
 }
@@ -43,9 +45,10 @@ type Browser interface {
 
 // Page serves the web page. Create it with New.
 type Page struct {
-	opt     Options
-	mux     *http.ServeMux
-	clients sessionPool
+	opt       Options
+	mux       *http.ServeMux
+	clients   sessionPool
+	questions chan struct{} // has an element for each one; see questionsMax
 	// exporting has an element while an export is being read or sent.
 	exporting chan struct{}
 	// actionTimeout is how long an action may take. Tests lengthen it.
@@ -58,6 +61,7 @@ func New(o Options) *Page {
 		opt:           o,
 		mux:           http.NewServeMux(),
 		clients:       sessionPool{open: map[string]*entry{}},
+		questions:     make(chan struct{}, questionsMax),
 		exporting:     make(chan struct{}, 1),
 		actionTimeout: requestTimeout,
 	}
@@ -131,13 +135,18 @@ func (p *Page) actionHandler(do action, tooSlow error) http.HandlerFunc {
 			return
 		}
 		var result any
+		hasSession := false
 		err = p.clients.withSession(ctx, b, r.Header.Get("Authorization"), func(c *client.Client) (err error) {
+			hasSession = true
 			result, err = do(ctx, c, r)
 			if errors.Is(err, context.DeadlineExceeded) && syncSucceeds(r.Context(), c) {
 				return tooSlow
 			}
 			return err
 		})
+		if !hasSession && isOutage(err) && p.opt.Serves != nil && p.opt.Serves() {
+			err = errNoSession
+		}
 		if r.Method != http.MethodGet && isOutage(err) { // after a write was sent, the error is errUnknownOutcome
 			err = errNotSent
 		}

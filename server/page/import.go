@@ -22,8 +22,9 @@ import (
 	"github.com/zabkeeper/zabkeeper/wire"
 )
 
-// counterStepsMax is how far an import raises the sequence counters, all together.
-const counterStepsMax = 1_000_000
+// counterStepsMax is how far an import raises the sequence counters, all together. A busy cluster takes that many within
+// requestTimeout.
+const counterStepsMax = 50_000
 
 // guessedStepsMax is how many of those steps may be guessed from names, as with 'zabkeeper import'.
 const guessedStepsMax = 2000
@@ -51,6 +52,8 @@ func previewOrApplyImport(ctx context.Context, c *client.Client, r *http.Request
 		return nil, err
 	}
 	var warnings []string
+	var origin string
+	hasChanged := false
 	im := subtree.Import{
 		Client:      c,
 		Root:        query.Get("path"),
@@ -60,6 +63,7 @@ func previewOrApplyImport(ctx context.Context, c *client.Client, r *http.Request
 		Strict:      true,
 		DryRun:      true,
 		Announce:    func(message string) { warnings = append(warnings, message) },
+		CheckOrigin: func(path string) error { origin = path; return nil },
 		Counters:    subtree.Counters{StepsMax: counterStepsMax, GuessedStepsMax: guessedStepsMax},
 	}
 	defer func() {
@@ -67,6 +71,8 @@ func previewOrApplyImport(ctx context.Context, c *client.Client, r *http.Request
 		// Even ErrNotSent proves nothing here, because an import sends several requests.
 		if !im.DryRun && isInterruption(err) {
 			err = errUnknownOutcome
+		} else if hasChanged && err != nil {
+			err = fmt.Errorf("%w: %w", errPartial, err)
 		}
 	}()
 	plan, err := im.Plan(ctx, textfile.NewStrictReader(bytes.NewReader(file)))
@@ -84,7 +90,7 @@ func previewOrApplyImport(ctx context.Context, c *client.Client, r *http.Request
 		im.DryRun = false
 	}
 	// A dry run sends the same transaction, so the preview meets every refusal that Apply would.
-	err = plan.Apply(ctx, func(*subtree.Change) {})
+	err = plan.Apply(ctx, func(*subtree.Change) { hasChanged = !im.DryRun })
 	if errors.Is(err, client.ErrTooLarge) {
 		return nil, errImport
 	}
@@ -98,6 +104,7 @@ func previewOrApplyImport(ctx context.Context, c *client.Client, r *http.Request
 		"counters": outlook.Counters,
 		"quotas":   outlook.Quotas,
 		"digest":   digest,
+		"origin":   origin,
 		"warnings": slices.Concat(warnings, im.Warnings(), lockouts),
 	}, err
 }

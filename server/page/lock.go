@@ -3,6 +3,7 @@ package page
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -44,7 +45,9 @@ func (list *listing) convertToLockQueue(ctx context.Context, c *client.Client, d
 	if err != nil {
 		return err
 	}
-	list.Lock = &lock{Holding: len(holders), Waiting: len(waiters), Others: len(others)}
+	queue, readLocks := takeHoldersReadLocks(queue, len(holders))
+	others = append(readLocks, others...)
+	list.Lock = &lock{Holding: len(holders), Waiting: len(queue) - len(holders), Others: len(others)}
 	list.Lock.Holders = append([]child{}, queue[:min(len(holders), describedMax)]...)
 	rows := append(queue, others...)
 	if prefix != "" { // the filter also applies to the names that the page shows
@@ -58,6 +61,43 @@ func (list *listing) convertToLockQueue(ctx context.Context, c *client.Client, d
 	rows = rows[max(min(skip, len(rows)), 0):]
 	list.Children, list.More = rows[:min(len(rows), pageLength)], len(rows) > pageLength
 	return errors.Join(readParticipantNames(ctx, c, list.Children), readParticipantNames(ctx, c, list.Lock.Holders))
+}
+
+// takeHoldersReadLocks takes the read locks of the writer's own session out of a queue. Curator grants them at once to the thread
+// that holds the write lock, wherever they stand.
+func takeHoldersReadLocks(all []child, holding int) (queue, readLocks []child) {
+	if holding != 1 || all[0].Stat == nil || !strings.Contains(all[0].Name, "__WRIT__") {
+		return all, nil
+	}
+	for _, row := range all {
+		if row.Stat != nil && row.Stat.Owner == all[0].Stat.Owner && strings.Contains(row.Name, "__READ__") {
+			row.Place, row.OfHolder = 0, true
+			readLocks = append(readLocks, row)
+		} else {
+			row.Place = len(queue) + 1
+			queue = append(queue, row)
+		}
+	}
+	return queue, readLocks
+}
+
+// noteOnCuratorSemaphore explains a semaphore of Curator that is in use, if dir is that semaphore or one of its two folders.
+func noteOnCuratorSemaphore(ctx context.Context, c *client.Client, dir string, children []child) (string, error) {
+	leases := path.Join(dir, "leases")
+	if name := path.Base(dir); name == "leases" || name == "locks" {
+		leases = path.Join(path.Dir(dir), "leases")
+	} else if !slices.ContainsFunc(children, func(c child) bool { return c.Name == "leases" }) {
+		return "", nil
+	}
+	list, err := listPage(ctx, c, leases, "", "")
+	if isNoNodeOrNoAuth(err) {
+		return "", nil
+	}
+	if err != nil || !slices.ContainsFunc(list.Children, func(c child) bool { return recipes.IsCuratorLease(path.Join(leases, c.Name)) }) {
+		return "", err
+	}
+	return fmt.Sprintf("%s is a semaphore of Curator. The children of %s are its holders, and perhaps its first waiter. Those of %s wait.",
+		path.Dir(leases), leases, path.Join(path.Dir(leases), "locks")), nil
 }
 
 // rowsOfLock returns the rows of a lock's participants, which may be in several folders, and of the other children of

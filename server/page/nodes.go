@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/wire"
@@ -53,6 +54,8 @@ type node struct {
 	kind
 	// Reserved is set for the znodes that no client can delete.
 	Reserved bool `json:"reserved,omitempty"`
+	// Participant is set for a znode in the queue of a lock. It was created when its client joined, which may be long before it got the lock.
+	Participant bool `json:"participant,omitempty"`
 }
 
 // isReserved reports whether a znode belongs to the servers.
@@ -67,6 +70,7 @@ func readNode(ctx context.Context, c *client.Client, r *http.Request) (any, erro
 		return nil, err
 	}
 	n := node{Data: data, Stat: statForJSON(&s), Reserved: isReserved(path)}
+	n.Participant = looksLikeParticipant(child{Name: path[strings.LastIndexByte(path, '/')+1:], Stat: &n.Stat})
 	if n.kind, err = kindOf(ctx, c, path); err != nil {
 		return nil, err
 	}

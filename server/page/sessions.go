@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -131,7 +133,13 @@ func parseSession(text string) (uint64, error) {
 func (p *Page) listSessions(v *visitor, r *http.Request) (any, error) {
 	var found []*top.Session
 	all, here := p.opt.Sessions.Sessions(), 0
-	finds := v.searchFilter(strings.TrimSpace(r.FormValue("find")))
+	text := strings.TrimSpace(r.FormValue("find"))
+	if wanted, err := netip.ParseAddrPort(text); err == nil && v.isAdmin {
+		if err := p.addPorts(r, all, wanted.Addr().String()); err != nil {
+			return nil, err
+		}
+	}
+	finds := v.searchFilter(text)
 	for i := range all {
 		if all[i].Connection != 0 {
 			here++
@@ -151,6 +159,26 @@ func (p *Page) listSessions(v *visitor, r *http.Request) (any, error) {
 		rows.Items = append(rows.Items, row)
 	}
 	return map[string]any{"sessions": rows, "here": here, "admin": v.isAdmin}, nil
+}
+
+// addPorts asks the other servers for the ports of their clients at a host. This server knows only the host.
+func (p *Page) addPorts(r *http.Request, all []top.Session, host string) error {
+	elsewhere := map[uint64]*top.Session{}
+	for i := range all {
+		if s := &all[i]; s.Connection == 0 && (s.Address == host || s.Address == "") {
+			elsewhere[s.ID] = s
+		}
+	}
+	for ids := range slices.Chunk(slices.Collect(maps.Keys(elsewhere)), top.SessionsMax) {
+		a, err := p.sendTop(r, top.Request{Op: top.OpAddresses, Sessions: ids})
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			elsewhere[id].Address = cmp.Or(a.Addresses[id], elsewhere[id].Address)
+		}
+	}
+	return nil
 }
 
 // sessionCard is one session, at whichever server its client is.

@@ -18,7 +18,9 @@ var errNeedsToken = fmt.Errorf("%w: enter a token from 'zabkeeper top --page-tok
 
 // serveTopReport responds with the report that 'zabkeeper top' shows.
 func (p *Page) serveTopReport(w http.ResponseWriter, r *http.Request) {
-	if a := p.sendTopOrRespondError(w, r, top.Request{Op: top.OpReport, Query: top.Query{Path: r.FormValue("path"), Sort: r.FormValue("sort")}}); a != nil {
+	q := top.Query{Path: r.FormValue("path"), Sort: r.FormValue("sort")}
+	q.OnlyUsers = q.WithDefaults().Path != "/"
+	if a := p.sendTopOrRespondError(w, r, top.Request{Op: top.OpReport, Query: q}); a != nil {
 		respond(w, a.Report)
 	}
 }
@@ -76,6 +78,10 @@ func (p *Page) sendTopWithToken(r *http.Request, q top.Request, token string) (*
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout+q.Timeout())
 	defer cancel()
+	if !p.beginQuestion() {
+		return nil, errTooMany
+	}
+	defer p.endQuestion()
 	nc, err := p.connectForTop(ctx, b, q.Token)
 	if err != nil {
 		return nil, err

@@ -248,5 +248,38 @@ func TestWaitersOfASemaphore(t *testing.T) {
 
 	f.create("/curator/leases/_c_1-lease-", queued)
 	f.create("/curator/locks/_c_2-lock-", queued)
-	f.wantLock("/curator/locks", 0, 1)
+	for _, path := range []string{"/curator", "/curator/leases", "/curator/locks"} {
+		f.want("", "GET children?path="+path, "", 200, "The children of /curator/leases are its holders")
+	}
+}
+
+func TestAWritersOwnReadLockDoesNotWait(t *testing.T) {
+	f := newFixture(t)
+	f.create("/lock/_c_1-__WRIT__", queued)
+	f.create("/lock/_c_2-__READ__", queued)
+	f.wantLock("/lock", 1, 0)
+	f.create("/lock/_c_3-__WRIT__", queued)
+	f.wantLock("/lock", 1, 1)
+	f.want("", "GET node?path=/lock/_c_1-__WRIT__0000000000", "", 200, `"participant":true`)
+}
+
+func TestHighCountersAreRefusedBeforeTheFirstWrite(t *testing.T) {
+	f := newWritableFixture(t)
+	f.want(anna, "PUT subtree?path=/q", `{"path":"/","counter":50000}`, 200, `"steps":50000`)
+	f.want(anna, "PUT subtree?path=/q&apply=any", `{"path":"/","counter":50001}`, 400, "zabkeeper import")
+	f.want(anna, "GET stat?path=/q", "", 404, "")
+}
+
+func TestRefusalsOfThePagesOwnConnectionsNameTheirCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := New(Options{Serves: func() bool { return true }, Admit: browser(func() (net.Conn, error) { return nil, net.ErrClosed }).admit})
+		defer p.Close()
+		require.Contains(t, p.ask(t, "GET", "/api/stat?path=/", "", "").Body.String(), "has not given the page a session")
+		for range questionsMax {
+			require.True(t, p.beginQuestion())
+		}
+		for _, route := range []string{"/api/cluster", "/api/top"} {
+			require.Contains(t, p.ask(t, "GET", route, "", "").Body.String(), "used up its own connections")
+		}
+	})
 }

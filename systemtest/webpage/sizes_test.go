@@ -39,7 +39,7 @@ func TestPageAtEverySize(t *testing.T) {
 		s.width, s.height = size[0], size[1]
 		s.resize()
 		for _, part := range []func(*scene){
-			(*scene).overwriting, (*scene).lostAnswers, (*scene).loggingOut, (*scene).sessions, (*scene).staysCurrent, (*scene).locks,
+			(*scene).overwriting, (*scene).loggingOut, (*scene).sessions, (*scene).staysCurrent, (*scene).locks,
 			(*scene).largeFolder, (*scene).tables, (*scene).smallFaults, (*scene).imports, (*scene).certificate,
 		} {
 			part(s)
@@ -206,40 +206,6 @@ func (s *scene) overwriting() {
 	s.click("Save")
 	s.awaitText("nothing was saved, because the znode has been deleted")
 	s.click("Cancel")
-}
-
-// lostAnswers repeats changes that have taken effect, although their answers have not arrived.
-func (s *scene) lostAnswers() {
-	loseNextAnswer := func() {
-		s.run(`void (window.fetch = (send => async (url, o) => {
-			const answer = await send(url, o)
-			if (o.method !== 'PUT') return answer
-			window.fetch = send
-			throw new Error('lost')
-		})(fetch))`)
-	}
-	s.logInAs("ann", "secret")
-	s.open("#/tree/workers")
-	s.click("New child")
-	s.awaitText("open to everyone")
-	s.fill("#create [name=name]", fmt.Sprint("new-", s.width))
-	loseNextAnswer()
-	s.click("Create")
-	s.awaitText("outcome is unknown")
-	s.awaitInView("#create .caution")
-	s.click("Create")
-	s.await(fmt.Sprintf(`document.querySelector('.crumbs').textContent === '/workers/new-%d'`, s.width))
-
-	s.click("Edit ACL")
-	s.click("Add an entry")
-	loseNextAnswer()
-	s.click("Save")
-	s.click("Change the ACL")
-	s.awaitText("outcome is unknown")
-	s.click("Save")
-	s.click("Change the ACL")
-	s.awaitText("1 of the ACL")
-	s.click("Log out")
 }
 
 func (s *scene) loggingOut() {

@@ -349,6 +349,7 @@ func unknownOutcome(page *visit, ann *client.Client) {
 		s.Signal(syscall.SIGCONT)
 	}
 	page.cluster.AwaitServing(page.cluster.Servers...)
+	page.do("Page.navigate", map[string]any{"url": "about:blank"}) // or the page could report the deletion at any time
 }
 
 // viewsRecover opens views while the page's server is down. It also saves an edit, whose answer cannot come.

@@ -1,7 +1,7 @@
 // The ACL of a node: shown in words, and edited as a list with a box for each permission.
 import { asks, el, spelled, stored, trouble, unspelled } from './elements.js'
 import { closeForm, openForm } from './memory.js'
-import { noticeArea, showNotice } from './notices.js'
+import { noticeArea, showConflict } from './notices.js'
 import { poll, user } from './server.js'
 import { write } from './writing.js'
 
@@ -50,9 +50,9 @@ export function aclEditor(acl) {
   return { element: el('div', { className: 'cards' }, rows, el('div', {}, add)), show, entries: () => [...rows.children].map(entryOf) }
 }
 
-// isStoredAs reports whether an ACL is what the servers make of some entries. They put the user's login in the place of the scheme auth.
-function isStoredAs(entries, acl) {
-  const isLogin = ({ scheme, id }) => scheme === 'sasl' ? id === user() : scheme === 'digest' && id.startsWith(user() + ':')
+// isStoredAs reports whether an ACL is what the servers make of some entries. They put the login with this name in the place of the scheme auth.
+export function isStoredAs(entries, name, acl) {
+  const isLogin = ({ scheme, id }) => scheme === 'sasl' ? id === name : scheme === 'digest' && id.startsWith(name + ':')
   const becomes = (entry, kept) => entry === kept || entry === `auth::${parse(kept).letters}` && isLogin(parse(kept))
   return entries.every(entry => acl.some(kept => becomes(entry, kept))) && acl.every(kept => entries.some(entry => becomes(entry, kept)))
 }
@@ -67,33 +67,30 @@ function showEditor(card, path, before, seen) {
     el('p', { className: 'soft' }, 'An ACL applies to this znode only. Create and delete are about its children, and admin is about the ACL itself.'))
   const isChanged = () => acl.entries().join('\n') !== before.join('\n')
   const close = () => closeForm(path, form)
-  let wasUnconfirmed = false // an earlier attempt may have taken effect
   function save(over) {
     const after = acl.entries()
     if (!after.length) return trouble('An ACL needs at least one entry.')
     const parameters = { path, version: over.stat.acl_version, czxid: over.stat.czxid }
+    const name = user()
+    async function find() {
+      const now = await poll('acl', { path })
+      return now.stat.czxid === over.stat.czxid && now.stat.acl_version === over.stat.acl_version + 1 && isStoredAs(after, name, now.acl) && now
+    }
+    function done(found) {
+      if (acl.entries().join('\n') === after.join('\n')) return close()
+      before = found.acl
+      seen = found.stat
+      conflict.hidden = true
+      return 'What you have changed since is not saved yet.'
+    }
     confirmACL({ question: 'Change this ACL?', answer: 'Change the ACL', path, before: over.acl, after, warning: lockoutWarning(over.acl, after) },
-      () => write(form, { what: 'acl', parameters, body: JSON.stringify(after), done: close, explain }))
+      () => write(form, { what: 'acl', parameters, body: JSON.stringify(after), find, done, explain }))
   }
   async function explain(error) {
-    wasUnconfirmed ||= error.isUnconfirmed
-    const now = [403, 409].includes(error.status) && await poll('acl', { path }).catch(() => null)
-    if (now && isStoredAs(acl.entries(), now.acl)) {
-      close()
-      return ''
-    }
-    if (/permission denied$/.test(error.message)) {
-      return `Permission denied${wasUnconfirmed ? ', perhaps because your earlier attempt has taken effect' : ''}. Log in as a user who has the permission admin on this znode.`
-    }
+    if (/permission denied$/.test(error.message)) return 'Permission denied. Log in as a user who has the permission admin on this znode.'
+    const now = error.status === 409 && await poll('acl', { path }).catch(() => null)
     if (!now || now.stat.acl_version === seen.acl_version && now.stat.czxid === seen.czxid) return withACLAdvice(error.message)
-    const cause = `${wasUnconfirmed ? 'Your earlier attempt or another' : 'Another'} client has changed this ACL since you read it.`
-    showNotice(conflict, {
-      text: `Not saved. ${cause} That version is below. Overwrite replaces it with yours, and Cancel keeps it.`,
-      answer: 'Overwrite',
-      agreed: () => save(now),
-      details: describeACL(now.acl),
-    })
-    return form.isConnected ? '' : `not saved; your entries are still there. ${cause}`
+    return showConflict(conflict, error, { subject: 'ACL', agreed: () => save(now), details: describeACL(now.acl) })
   }
   cancel.addEventListener('click', close)
   form.addEventListener('submit', event => {

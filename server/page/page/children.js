@@ -61,7 +61,7 @@ export function showChildren(card, path, shown, left) {
     if (mine !== latest) return
     if (path === shown) title.textContent = describeCount(list)
     if (!items.length && prefix) items.push(el('li', { className: 'soft' }, 'No child begins with this. Search looks further.'))
-    show(describeLock(list.lock), items, list.more)
+    show(list.note ? [list.note] : describeLock(list.lock), items, list.more)
   }
   // The znode that the view shows may belong to a later page.
   async function shownIfUnlisted(list, prefix) {
@@ -151,7 +151,7 @@ function pageReader(path) {
       let page = await poll('children', query)
       if (page.children.some(isNew)) page = await poll('children', { ...query, kinds: '' })
       list.children.push(...page.children.map(child => ({ ...kinds.get(key(child)), ...child })))
-      Object.assign(list, { more: page.more, count: page.count, lock: list.lock ?? page.lock })
+      Object.assign(list, { more: page.more, count: page.count, lock: list.lock ?? page.lock, note: page.note })
     }
     kinds = new Map(list.children.map(child => [key(child), { container: child.container, ttl_ms: child.ttl_ms }]))
     return list
@@ -174,6 +174,7 @@ function describeLock(lock) {
 
 function describeSearch({ matches, visited, stopped, unreadable }) {
   let found = `${plural(matches.length, 'match', 'matches')} in ${plural(visited, 'znode')}.`
+  if (!matches.length) found += ' The search looks only at the names of znodes, not at paths or participants.'
   if (unreadable) found += ` You may not look below ${unreadable}.`
   return stopped ? `${found} The search stopped there; type more of the name, or begin further down.` : found
 }
@@ -190,7 +191,8 @@ function row(path, child, shown, lock) {
 const toggle = (path, name) =>
   el('button', { type: 'button', className: 'toggle repeats', value: path, ariaLabel: `Children of ${name}`, ariaExpanded: unfolded.has(path) })
 
-function describeChild({ stat, place, container, ttl_ms: ttl }, lock) {
+function describeChild({ stat, place, container, ttl_ms: ttl, of_holder: ofHolder }, lock) {
+  if (ofHolder) return 'read lock of the holder’s session'
   if (place && lock) return `waits (${number(place - lock.holding)})`
   if (!stat) return 'no access'
   const kind = stat.owner ? 'ephemeral' : container ? 'container' : ttl ? 'TTL' : ''

@@ -1,5 +1,5 @@
 // The first view: the verdict, what is wrong, the cluster's figures, and its servers. The server judges; this only shows.
-import { el, renew, table } from './elements.js'
+import { el, renew, sentence, table } from './elements.js'
 import { fullest, gauge, percent, tiles } from './figures.js'
 import { follow, levels } from './health.js'
 import { restorePosition } from './memory.js'
@@ -37,9 +37,6 @@ function describeMargin(margin) {
   if (margin.spare > 1) return `The cluster tolerates the failure of ${margin.spare} servers.`
   return margin.summary
 }
-
-// Evidence may begin with a name or a path, whose case counts.
-const sentence = text => text.replace(/^[a-z](?=[a-z]* )/, letter => letter.toUpperCase()).replace(/[^.]$/, '$&.')
 
 function subject(findings) {
   const names = findings.map(f => f.server ?? f.address).filter(Boolean)

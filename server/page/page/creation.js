@@ -1,21 +1,21 @@
 // Creating a znode.
-import { aclEditor, confirmACL, lockoutWarning, openACL, withACLAdvice } from './acl.js'
+import { aclEditor, confirmACL, isStoredAs, lockoutWarning, openACL, withACLAdvice } from './acl.js'
 import { asText, fromBase64 } from './data.js'
-import { el, stored } from './elements.js'
+import { el, sentence, stored } from './elements.js'
 import { draftOf, dropDraft, keepDraft } from './memory.js'
 import { join } from './paths.js'
-import { api, link, passwordHint, poll } from './server.js'
+import { api, link, poll, user } from './server.js'
 import { write } from './writing.js'
 
 const dialog = document.getElementById('create')
 
-export function createButton(path) {
+export function createButton(path, node) {
   const create = el('button', { type: 'button' }, 'New child')
   create.addEventListener('click', () => {
     const form = draftOf(draftKey(path)) ?? creationForm(path)
     dialog.replaceChildren(form)
     dialog.showModal()
-    form.dispatchEvent(new Event('shown'))
+    form.dispatchEvent(new CustomEvent('shown', { detail: node }))
   })
   return create
 }
@@ -28,6 +28,7 @@ function creationForm(path) {
   const error = form.querySelector('.caution')
   const origin = form.querySelector('.origin')
   const acl = aclEditor([])
+  let parent // the znode at path, which the view keeps current
   let offered = [] // the entries that the editor has begun with
   let byDefault = null // the same, if they are the default ACL
   const isEdited = () => acl.entries().join('\n') !== offered.join('\n')
@@ -44,30 +45,31 @@ function creationForm(path) {
     dropDraft(draftKey(path), form)
     if (form.isConnected) dialog.close()
   }
-  const unconfirmed = new Set() // the attempts that may have taken effect
+  const typed = () => JSON.stringify([form.name.value, form.data.value, acl.entries()])
   function send(entries) {
     const made = join(path, form.name.value)
     const data = form.data.value
-    const attempt = JSON.stringify([made, data, entries])
+    const sent = typed()
+    const name = user()
+    const lastChild = BigInt(parent.stat.pzxid) // an older znode with the same data is not this one
+    async function find() {
+      const now = await poll('node', { path: made })
+      return BigInt(now.stat.czxid) > lastChild && asText(fromBase64(now.data)) === data && (!entries.length || isStoredAs(entries, name, now.acl))
+    }
     function done() {
+      if (typed() !== sent) return fail(`Your earlier attempt was stored, as ${made}. What you have changed since is not saved yet.`)
       if (form.checkVisibility()) location.hash = link(made)
       close()
     }
-    async function explain(e) {
-      if (e.isUnconfirmed) unconfirmed.add(attempt)
-      let text = withACLAdvice(e.message)
-      if (e.status === 409 && unconfirmed.has(attempt)) {
-        const now = await poll('node', { path: made }).catch(() => null)
-        if (now && asText(fromBase64(now.data)) === data) return done()
-        text += '. Your earlier attempt may have created it.'
-      }
-      fail(e.status === 403 ? `${text}.${passwordHint()}` : text)
+    function explain(e) {
+      fail(sentence(withACLAdvice(e.message)) + e.addition)
       return form.checkVisibility() ? '' : e.message
     }
-    write(form, { what: 'node', parameters: { path: made, create: '', acl: entries }, body: data, done, explain })
+    write(form, { what: 'node', parameters: { path: made, create: '', acl: entries }, body: data, find, done, explain })
   }
   // The default depends on the login, so ask for it each time.
-  form.addEventListener('shown', async () => {
+  form.addEventListener('shown', async event => {
+    parent = event.detail
     error.hidden = true // so that Cancel discards the text this time
     const answer = await api('GET', 'default-acl', { path }).catch(e => ({ error: e }))
     origin.replaceChildren(el('span', {}, answer.error?.message ?? describeDefault(answer.acl)))

@@ -2,7 +2,7 @@
 import { asks, el, stored, trouble } from './elements.js'
 import { bytes, number, plural } from './numbers.js'
 import { parent } from './paths.js'
-import { api, link } from './server.js'
+import { api, link, poll } from './server.js'
 import { whileBusy, write } from './writing.js'
 
 export function deleteButton(path) {
@@ -10,7 +10,8 @@ export function deleteButton(path) {
   const done = () => {
     if (button.isConnected) location.hash = link(parent(path))
   }
-  const remove = digest => write(button, { method: 'DELETE', what: 'subtree', parameters: { path, digest }, done })
+  const find = () => poll('stat', { path }).then(() => false, e => e.status === 404 && e.isFromServer)
+  const remove = digest => write(button, { method: 'DELETE', what: 'subtree', parameters: { path, digest }, find, done })
   button.addEventListener('click', () => whileBusy(button, async () => {
     const plan = await api('GET', 'deletion', { path })
     if (button.isConnected) confirm(plan, () => remove(plan.digest))

@@ -2,7 +2,7 @@
 import { asText, dump, fromBase64 } from './data.js'
 import { el, spelled, stored, trouble } from './elements.js'
 import { closeForm, openForm } from './memory.js'
-import { noticeArea, showNotice } from './notices.js'
+import { noticeArea, showConflict, showNotice } from './notices.js'
 import { poll } from './server.js'
 import { write } from './writing.js'
 
@@ -28,7 +28,8 @@ function showEditor(card, path, before, seen) {
     el('div', { className: 'bar' }, el('h2', {}, stored(path)), cancel, el('button', { className: 'main' }, 'Save')), warning, conflict, area)
   let accepted // a text that the user wants to save, although it is not JSON
   if (spelled(area.value) !== area.value) form.append(el('p', { className: 'soft' }, 'This field hides some characters of the data, and keeps them.'))
-  const typed = () => area.value.replaceAll('\n', lineEnd(before))
+  const end = lineEnd(before)
+  const typed = () => area.value.replaceAll('\n', end)
   const close = () => closeForm(path, form)
   function save(over) {
     const damage = typed() !== accepted && damageToJSON(before, typed())
@@ -40,23 +41,29 @@ function showEditor(card, path, before, seen) {
       return showNotice(warning, { text: `The data was valid JSON, but your text is not: ${damage}`, answer: 'Save anyway', agreed })
     }
     warning.hidden = true
-    write(form, { what: 'node', parameters: { path, version: over.version, czxid: over.czxid }, body: typed(), done: close, explain })
+    const text = typed()
+    async function find() {
+      const now = await poll('node', { path })
+      return now.stat.czxid === over.czxid && now.stat.version > over.version && asText(fromBase64(now.data)) === text && now
+    }
+    function done(found) {
+      if (typed() === text) return close()
+      before = text
+      seen = found.stat
+      conflict.hidden = true
+      return 'What you have typed since is not saved yet.'
+    }
+    write(form, { what: 'node', parameters: { path, version: over.version, czxid: over.czxid }, body: text, find, done, explain })
   }
   async function explain(error) {
     const now = error.status === 409 && await poll('node', { path }).catch(() => null)
     if (!now || now.stat.mzxid === seen.mzxid) return error.message
     const bytes = fromBase64(now.data)
-    if (asText(bytes) === typed()) { // for example from an earlier attempt whose outcome was unknown
-      close()
-      return ''
-    }
-    showNotice(conflict, {
-      text: 'Not saved. Another client has changed this znode since you read it. Its version is below. Overwrite replaces it with your text, and Cancel keeps it.',
-      answer: 'Overwrite',
+    return showConflict(conflict, error, {
+      subject: 'znode',
       agreed: () => save(now.stat),
       details: el('pre', { tabIndex: 0, ariaLabel: 'The other version' }, stored(asText(bytes) ?? dump(bytes))),
     })
-    return form.isConnected ? '' : 'not saved, because another client has changed this znode; your text is still there'
   }
   cancel.addEventListener('click', close)
   area.addEventListener('input', () => { warning.hidden = true })

@@ -1,4 +1,4 @@
-// Making elements, and the line above the views that says what went wrong.
+// Making elements, and the line above the views that says how an action has ended.
 
 // el makes an element with properties and children, which are elements or text.
 export function el(name, properties, ...children) {
@@ -54,10 +54,18 @@ function visible(text, ends) {
 
 const bar = document.getElementById('trouble')
 
-export function trouble(text) {
-  bar.replaceChildren(visible(text))
-  bar.hidden = !text
+function showMessage(text, className) {
+  const close = el('button', { type: 'button', onclick: () => trouble('') }, 'Close')
+  bar.replaceChildren(...text ? [el('span', {}, text), close] : [])
+  Object.assign(bar, { hidden: !text, className })
 }
+
+export const trouble = text => showMessage(text, 'critical')
+
+export const inform = text => showMessage(text, 'ok')
+
+// A text may begin with a name or a path, whose case counts.
+export const sentence = text => text.replace(/^[a-z](?=[a-z]* )/, letter => letter.toUpperCase()).replace(/[^.]$/, '$&.')
 
 // table has a heading for each cell, which phones show beside it. A cell is a name, a value, and perhaps a class.
 // heading returns what stands for a name above its column.

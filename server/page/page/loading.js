@@ -1,5 +1,5 @@
 // The loop that loads every view, and keeps it current.
-import { el } from './elements.js'
+import { el, sentence } from './elements.js'
 import { restorePosition } from './memory.js'
 import { loadSettings } from './server.js'
 
@@ -35,7 +35,7 @@ export function keepLoading(load, left) {
       hasLoaded = true
       return wait
     } catch (e) {
-      if (!left.aborted) stale(hasLoaded && e.status !== 404 ? `What you see may be out of date. ${e.message}` : e.message)
+      if (!left.aborted) stale(hasLoaded && e.status !== 404 ? `What you see may be out of date. ${sentence(e.message)}` : e.message)
     }
   }, left)
 }

@@ -13,3 +13,12 @@ export function showNotice(area, { text, answer, agreed, details = '' }) {
   notice.focus({ preventScroll: true })
   notice.scrollIntoView({ block: 'nearest' })
 }
+
+// showConflict shows the version that has made the server refuse a write. It returns the text for a user who has left the form.
+export function showConflict(area, error, { subject, agreed, details }) {
+  const cause = error.mayBeStored ? `This attempt was not saved. Your earlier attempt or another client has changed this ${subject}`
+    : `Not saved. Another client has changed this ${subject}`
+  const text = `${cause} since you read it. That version is below. Overwrite replaces it with yours. Cancel discards yours.`
+  showNotice(area, { text, answer: 'Overwrite', agreed, details })
+  return area.isConnected ? '' : `${cause}. Your draft is still there.`
+}

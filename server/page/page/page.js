@@ -43,6 +43,12 @@ button.addEventListener('click', () => {
   asks('logout', logOutAndForget).querySelector('pre').replaceChildren(...drafts.map(name => el('div', {}, stored(name))))
 })
 
+document.getElementById('again').addEventListener('click', event => {
+  event.target.closest('dialog').close('')
+  dialog.querySelector('form').user.value = user()
+  dialog.showModal()
+})
+
 // The next person at this browser must find nothing that the user was allowed to see.
 function logOutAndForget() {
   logOut()

@@ -13,8 +13,15 @@ export function logIn(scheme, name, password) {
   noteChange()
 }
 
+let loggedIn = new AbortController()
+
+// atLogOut returns a signal that comes when the user logs out.
+export const atLogOut = () => loggedIn.signal
+
 export function logOut() {
   login = null
+  loggedIn.abort()
+  loggedIn = new AbortController()
   noteChange()
 }
 
@@ -44,7 +51,7 @@ const actionMs = 30_000
 const pollMs = 8000
 
 // ask returns the text of an answer. Its error has isFromServer unless the network or a proxy has caused it.
-async function ask(method, url, body, timeoutMs) {
+async function ask(method, url, body, { timeoutMs = actionMs, signal }) {
   const headers = {}
   if (login) headers.Authorization = login.header
   if (token) headers['Zabkeeper-Token'] = token
@@ -52,7 +59,7 @@ async function ask(method, url, body, timeoutMs) {
   const timer = setTimeout(() => patience.abort(), timeoutMs)
   let answer, text
   try {
-    answer = await fetch(url, { method, body, headers, signal: patience.signal }).finally(() => clearTimeout(timer))
+    answer = await fetch(url, { method, body, headers, signal: AbortSignal.any([patience.signal, signal].filter(Boolean)) }).finally(() => clearTimeout(timer))
     text = await answer.text()
   } catch {
     throw Object.assign(new Error('This server does not answer'), { unreachable: true })
@@ -65,11 +72,11 @@ async function ask(method, url, body, timeoutMs) {
 }
 
 // api calls a route of the page. A parameter that is a list is repeated.
-export async function api(method, what, parameters = {}, body, timeoutMs = actionMs) {
+export async function api(method, what, parameters = {}, body, options = {}) {
   const query = new URLSearchParams(Object.entries(parameters).flatMap(([name, values]) => [values].flat().map(value => [name, value])))
   const used = login
   try {
-    return JSON.parse(await ask(method, `api/${what}?${query}`, body, timeoutMs))
+    return JSON.parse(await ask(method, `api/${what}?${query}`, body, options))
   } catch (e) {
     if (e.status === 401 && used && used === login) {
       logOut()
@@ -80,7 +87,7 @@ export async function api(method, what, parameters = {}, body, timeoutMs = actio
 }
 
 // poll is for what a view shows as current: it does not wait long for a server that has frozen.
-export const poll = (what, parameters) => api('GET', what, parameters, undefined, pollMs)
+export const poll = (what, parameters) => api('GET', what, parameters, undefined, { timeoutMs: pollMs })
 
 let known = null
 

@@ -29,6 +29,7 @@ export function showSessions(view, path, left) {
     renew(title, [el('span', {}, heading)])
     renew(content, answer.missing ? [el('p', {}, answer.missing)] : id ? describeSession(answer) : describeSessions(answer, query.find))
     if (!card.isConnected) view.replaceChildren(card)
+    if (answer.owner?.problem) return // the time was spent waiting for another server
     return Math.max(2000, 5 * (Date.now() - began)) // a million watches take the server a while
   }
   function change(values) {
@@ -62,11 +63,11 @@ function describeSessions({ sessions, admin }, text) {
     ['Session', el('div', {}, sessionLink(s, el('span', { className: 'mono whole' }, s.id)), ownMark(s))],
     ['Client', el('div', {}, el('span', { className: 'mono whole' }, s.address ?? ''), s.connected ? null : el('div', {}, `at server ${s.server}`),
       identities(s.identities))],
-    ['Since', s.connected ? time(s.since) : ''],
+    ['Connected since', s.connected ? time(s.since) : ''],
     ['Timeout', s.timeout_ms / 1000 + ' s', 'number'],
-    ['Requests', s.connected ? number(s.requests) : '', 'number'],
+    ['Requests since', s.connected ? number(s.requests) : '', 'number'],
     ['Ephemeral znodes', firstPaths(s, s.ephemerals), 'paths'],
-    ['Watches', firstPaths(s, s.watches), 'paths'],
+    ['Watches', s.connected ? firstPaths(s, s.watches) : el('span', { className: 'soft' }, 'not known here'), 'paths'],
   ])
   const scope = admin ? 'The search also finds the clients of the other servers.'
     : 'The search finds a session at another server by its whole ID. Identities and the clients of other servers need admin rights.'

@@ -1,13 +1,17 @@
 // Export of a subtree to a file, and import with the differences shown first.
 import { asText, dump, fromBase64 } from './data.js'
 import { el, stored, trouble } from './elements.js'
-import { closeForm, openForm } from './memory.js'
-import { api } from './server.js'
+import { closeForm, dropDraft, openForm } from './memory.js'
+import { join } from './paths.js'
+import { api, atLogOut, link } from './server.js'
 import { whileBusy, write } from './writing.js'
 
 export function exportButton(path) {
   const button = el('button', { type: 'button' }, 'Export')
-  button.addEventListener('click', () => whileBusy(button, () => exportFile(path)).catch(e => trouble(e.message)))
+  button.addEventListener('click', () => {
+    const signal = atLogOut()
+    whileBusy(button, () => exportFile(path, signal)).catch(e => signal.aborted || trouble(e.message))
+  })
   return button
 }
 
@@ -33,10 +37,11 @@ export function importButton(card, path, { exists }) {
 }
 
 // The file is the same as that of 'zabkeeper export': a node per line, and a last line only if nothing is missing.
-async function exportFile(path) {
-  const { first_line: first, nodes, last_line: last, denied, ...gaps } = await api('GET', 'subtree', { path })
+async function exportFile(path, signal) {
+  const { first_line: first, nodes, last_line: last, denied, ...gaps } = await api('GET', 'subtree', { path }, undefined, { signal })
+  signal.throwIfAborted()
   const problems = []
-  if (denied.length) problems.push(`Not exported, because you may not read them: ${firstOf(denied)}`)
+  if (denied.length) problems.push(`Not exported, because you may not read them: ${firstOf(denied.map(below => below === '/' ? path : join(path, below.slice(1))))}`)
   for (const text of [gaps.warning, gaps.digests, gaps.ephemerals, gaps.containers, gaps.quotas]) {
     if (text) problems.push(`Warning: ${text}`)
   }
@@ -48,17 +53,25 @@ async function exportFile(path) {
   setTimeout(() => URL.revokeObjectURL(url), 60_000) // a busy browser takes a while to begin
 }
 
-const namedMax = 10
+const namedMax = 3
 
 const firstOf = paths => paths.slice(0, namedMax).join(', ') + (paths.length > namedMax ? ` and ${paths.length - namedMax} more` : '')
 
-function showChanges(card, path, text, { changes, counters, quotas, digest, warnings }, hint) {
-  const count = changes.length + (counters?.length ?? 0)
+const countOf = ({ changes, counters }) => changes.length + (counters?.length ?? 0)
+
+function showChanges(card, path, text, plan, hint) {
+  const { changes, counters, quotas, digest, warnings, origin } = plan
+  const count = countOf(plan)
   const cancel = el('button', { type: 'button' }, count ? 'Cancel' : 'Back')
   const apply = el('button', { type: 'button', className: 'main' }, `Apply ${count === 1 ? '1 change' : count.toLocaleString() + ' changes'}`)
-  const form = el('form', {}, el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, count ? apply : ''),
-    el('p', { className: 'soft' }, count ? 'Nothing has changed yet. Znodes that the file lacks stay as they are.' : 'The tree has all of this already.'),
-    hint && count ? el('p', { className: 'soft' }, hint) : null,
+  const untouched = count ? 'Nothing has changed yet. Znodes that the file lacks stay as they are.' : 'This import would change nothing.'
+  const state = el('p', { className: 'soft' }, untouched)
+  const elsewhere = () => el('p', { className: 'caution', role: 'alert' }, 'This file was exported from ', stored(origin),
+    `, not from here. The top of the file goes to ${path} itself. To bring it back, `,
+    el('a', { href: link(origin), onclick: () => dropDraft(path, form) }, `go to ${origin}`), ', and press Import there.')
+  const form = el('form', { className: 'edit' }, el('div', { className: 'bar' }, el('h2', {}, 'Import into ', stored(path)), cancel, count ? apply : ''),
+    state, origin && origin !== path ? elsewhere() : null,
+    !origin && hint && count ? el('p', { className: 'soft' }, hint) : null,
     ...(warnings ?? []).map(warning => el('p', { className: 'caution', role: 'alert' }, stored(`Warning: ${warning}.`))),
     ...(quotas ?? []).map(quota => el('p', { className: 'soft' }, stored(`Quota: ${quota}.`))),
     ...(counters ?? []).map(c => el('section', { className: 'change' },
@@ -69,7 +82,15 @@ function showChanges(card, path, text, { changes, counters, quotas, digest, warn
       el('pre', { tabIndex: 0, ariaLabel: 'Differences' }, ...difference(lines(c.before), lines(c.after))))))
   const close = () => closeForm(path, form)
   cancel.addEventListener('click', close)
-  apply.addEventListener('click', () => write(form, { what: 'subtree', parameters: { path, apply: digest }, body: text, done: close }))
+  const find = async () => countOf(await api('PUT', 'subtree', { path }, text)) === 0
+  function explain(error) {
+    state.textContent = error.mayBeStored ? 'The import may have taken effect, so these differences may be out of date.' : untouched
+    return error.message
+  }
+  apply.addEventListener('click', () => {
+    state.textContent = 'Importing…'
+    write(form, { what: 'subtree', parameters: { path, apply: digest }, body: text, find, done: close, explain })
+  })
   openForm(card, path, form, () => count > 0)
   cancel.focus()
 }

@@ -98,11 +98,15 @@ function askForToken(view) {
 }
 
 // Zeros fade, so that the eye finds the other numbers.
-const numberCell = ([name, text]) => [name, text, /^0( B)?$/.test(text) ? 'number zero' : 'number']
+const numberCell = ([name, text]) => [name, text, /^(≈ )?0( B)?$/.test(text) ? 'number zero' : 'number']
 
 const traffic = u => [['Requests/s', number(u.requests_per_second)], ['Writes/s', number(u.writes_per_second)], ['Bytes/s', bytes(u.bytes_per_second)]].map(numberCell)
 
-const usage = u => [...traffic(u), ...[['Watches', number(u.watches)], ['Ephemerals', number(u.ephemerals)], ['Stored', bytes(u.stored_bytes)]].map(numberCell)]
+// holdings marks the counts that come from samples. Even a 0 may then be wrong.
+const holdings = (u, estimated = []) => ['Watches', 'Ephemerals'].map(name =>
+  numberCell([name, (estimated.includes(columns[name]) ? '≈ ' : '') + number(u[columns[name]])]))
+
+const usage = (u, estimated) => [...traffic(u), ...holdings(u, estimated), numberCell(['Stored', bytes(u.stored_bytes)])]
 
 // The list above the tables sorts, too, so the keyboard passes these buttons by.
 function heading(name) {
@@ -117,10 +121,13 @@ const session = c => el('span', {}, el('a', { href: '#/sessions/' + c.session },
 export const identities = list => el('div', { className: 'soft' }, ...(list ?? []).map(id => el('div', {}, stored(id))))
 
 function cards(report, path) {
-  const ofClient = path === '/' ? usage : traffic // what a client owns is only known for the whole tree
+  // How much a client has stored is only known for the whole tree.
+  const ofClient = c => path === '/' ? usage(c) : [...traffic(c), ...holdings(c, report.estimated)]
+  const isMissing = !report.subtrees[0].znodes && !report.servers.some(s => s.problem)
   const card = (title, rows, cells) => el('section', { className: 'card' }, el('h2', {}, title),
     rows?.length ? table(rows.map(cells), heading) : el('p', { className: 'soft' }, sortedBy ? `None with ${sortedBy} above 0` : 'None'))
   return [
+    ...isMissing ? [el('p', { className: 'caution' }, stored(path), ' does not exist.')] : [],
     ...report.servers.filter(s => s.problem).map(s => el('p', { className: 'card old' },
       `Server ${s.number}: ${s.problem}. The traffic and watches of its clients are missing.`)),
     ...report.slowed?.length ? [card('Slowed', report.slowed, s => [['Address or identity', stored(s.target)],
@@ -128,7 +135,10 @@ function cards(report, path) {
     card('Sessions', report.clients, c => [['Session', session(c)], ['Client', el('div', {}, stored(c.address ?? 'unknown'), identities(c.identities))],
       ['Server', String(c.server ?? ''), 'number'], ...ofClient(c)]),
     card('Addresses', report.addresses, a => [['Address', stored(a.address ?? 'unknown')], ['Sessions', number(a.sessions), 'number'], ...ofClient(a)]),
-    card('Subtrees', report.subtrees, s => [['Subtree', el('a', { href: topLink(s.path) }, stored(s.path))], ['Znodes', number(s.znodes), 'number'], ...usage(s)]),
+    card('Subtrees', report.subtrees, s => [['Subtree', el('a', { href: topLink(s.path) }, stored(s.path))], ['Znodes', number(s.znodes), 'number'],
+      ...usage(s, s.path === '/' ? [] : report.estimated)]),
+    el('p', { className: 'soft note' }, `Rates${report.estimated ? ', and counts with ≈,' : ''} are estimated from samples. ` +
+      'Requests without a path, such as the end of a session, and the replies to writes count in no subtree.'),
   ]
 }
 

@@ -27,7 +27,7 @@ export function showNode(card, path, node) {
   const dataBar = el('div', { className: 'bar' }, el('h3', {}, 'Data'), choice)
   const aclBar = el('div', { className: 'bar' }, el('h3', {}, 'ACL'))
   if (mayWrite()) {
-    forParents.append(importButton(card, path, { exists: true }), createButton(path))
+    forParents.append(importButton(card, path, { exists: true }), createButton(path, node))
     if (!node.reserved) bar.append(deleteButton(path))
     dataBar.append(edit)
     aclBar.append(aclButton(card, path, node))
@@ -86,8 +86,8 @@ export function showUnreadable(card, path, node) {
 const readOnlyNote = () => el('p', { className: 'soft note part' }, 'This page only reads. To change znodes here, set ', el('code', {}, 'write = true'),
   ' under ', el('code', {}, '[admin]'), ' in the server’s settings. Or use ', el('code', {}, 'zabkeeper edit'), '.')
 
-function factsOf({ stat: s, container, ttl_ms: ttl }) {
-  const facts = [['Created', time(s.created)], ['Changed', time(s.changed)], ['Version', `${s.version} of the data, ${s.acl_version} of the ACL`],
+function factsOf({ stat: s, container, ttl_ms: ttl, participant }) {
+  const facts = [[participant ? 'Joined the queue' : 'Created', time(s.created)], ['Changed', time(s.changed)], ['Version', `${s.version} of the data, ${s.acl_version} of the ACL`],
     ['Length', plural(s.length, 'byte')], ['Transactions', `${s.czxid} created, ${s.mzxid} changed, ${s.pzxid} children`]]
   if (container) facts.push(['Container', 'The servers delete it after its last child.'])
   if (ttl) facts.push(['TTL', `The servers delete it if it has no children, and has not changed for ${exactDuration(ttl)}.`])

@@ -83,7 +83,9 @@ func (o *once) do(ctx context.Context, write *client.Ops) error {
 		case o.replyLost && refusedAsWhole(results, err), results == nil && mayHaveHappened(err):
 			return o.resolveOutcome(ctx, path, clearNotSent(err, true))
 		case o.markerRefused && failed >= 0:
-			return fmt.Errorf("a write to %s needs a marker in its sibling %s; allow the client to create both: %w", o.path, o.dir, err)
+			return fmt.Errorf("a write to %s needs a marker in its sibling %s, which ACLs and quotas must allow: %w", o.path, o.dir, err)
+		case o.markerRefused: // by access rules, for example
+			return fmt.Errorf("the servers refuse a write to %s, or the marker that it needs in its sibling %s: %w", o.path, o.dir, err)
 		default:
 			return err
 		}

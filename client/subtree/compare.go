@@ -45,14 +45,20 @@ func (c *Change) wrapError(err error) error {
 
 // newCreate returns the change for a missing node.
 func newCreate(root string, n *input) *Change {
-	c := &Change{Path: join(root, n.Path), Create: true, After: n.data(), TTLMs: n.TTLMs, acl: n.acl, node: n}
-	switch {
-	case n.acl == nil: // the client's default ACL must not apply, because the original was open
-		c.acl = client.OpenACL()
-	case !isOpen(n.acl):
-		c.Access = formatACL(n.acl)
-	}
+	c := &Change{Path: join(root, n.Path), Create: true, After: n.data(), TTLMs: n.TTLMs, node: n}
+	c.takeACL()
 	return c
+}
+
+// takeACL gives a create the ACL of its node.
+func (c *Change) takeACL() {
+	c.acl, c.Access = c.node.acl, nil
+	switch {
+	case c.acl == nil: // the client's default ACL must not apply, because the original was open
+		c.acl = client.OpenACL()
+	case !isOpen(c.acl):
+		c.Access = formatACL(c.acl)
+	}
 }
 
 func compare(ctx context.Context, zk *client.Client, root string, n *input) (*Change, error) {

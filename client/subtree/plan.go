@@ -165,7 +165,7 @@ func (p *planner) compareNode(ctx context.Context, n *input, found *existing) er
 	if err != nil {
 		return err
 	}
-	if c != nil && zpath.Within(realPath(p.Client, c.Path), systemPath) && realPath(p.Client, p.Root) == "/" {
+	if c != nil && realPath(p.Client, p.Root) == "/" && zpath.Within(realPath(p.Client, c.Path), systemPath) {
 		p.system.Add(c.Path)
 	}
 	before := p.outline.get(n.Path)
@@ -180,7 +180,7 @@ func (p *planner) compareNode(ctx context.Context, n *input, found *existing) er
 		p.repeats[n.Path] = n
 		return nil
 	case c != nil && c.Create:
-		return p.addCreate(ctx, n)
+		return p.addCreate(ctx, c)
 	}
 	p.inspectExisting(n, found, c != nil && p.Replace)
 	if c == nil {
@@ -220,7 +220,8 @@ func (p *planner) inspectExisting(n *input, found *existing, isUpdated bool) {
 	}
 }
 
-func (p *planner) addCreate(ctx context.Context, n *input) (err error) {
+func (p *planner) addCreate(ctx context.Context, c *Change) (err error) {
+	n := c.node
 	if err := p.checkParent(ctx, wire.Parent(n.Path)); err != nil {
 		return err
 	}
@@ -231,8 +232,8 @@ func (p *planner) addCreate(ctx context.Context, n *input) (err error) {
 		if n.acl, err = p.inheritedACL(ctx, n.Path); err != nil {
 			return err
 		}
+		c.takeACL()
 	}
-	c := newCreate(p.Root, n)
 	if defaultacl.HidesDigests(c.acl) {
 		p.hidden.Add(c.Path)
 	} else if p.Strict && len(n.ACL) > 0 && slices.ContainsFunc(c.acl, defaultacl.LacksHash) {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/zabkeeper/zabkeeper/internal/files/dirowner"
 	"github.com/zabkeeper/zabkeeper/node/disk"
@@ -22,8 +23,10 @@ import (
 
 // past is a snapshot, and all records after it.
 type past struct {
-	base zxid.Zxid // of the snapshot; 0 for the empty state before the first record
-	load func() (*replica.State, error)
+	base  zxid.Zxid // of the snapshot; 0 for the empty state before the first record
+	at    time.Time // none of the snapshot's transactions is later; zero if that is unknown
+	begun time.Time // as in cut
+	load  func() (*replica.State, error)
 	// records passes on the records that continue the loaded state. The function must apply each to that state.
 	records func(*replica.State, func(record.Record) error) error
 }
@@ -82,7 +85,9 @@ func (f *Folder) pasts(ctx context.Context, name, cluster string) ([]past, error
 		}
 		fetch = append(fetch, sync.OnceValues(func() (string, error) { return f.fetch(ctx, k.name) }))
 		pasts = append(pasts, past{
-			base: k.Zxid,
+			base:  k.Zxid,
+			at:    k.Made,
+			begun: k.Made,
 			load: func() (*replica.State, error) {
 				dir, err := fetch[i]()
 				if err != nil {
@@ -117,8 +122,13 @@ func pastsIn(dir string) (pasts []past, _ error) {
 		list = append(list, snapshot.Info{})
 	}
 	for _, info := range list {
+		var at time.Time
+		if info.Zxid != 0 {
+			at = savedAt(dir, info, time.Time{})
+		}
 		pasts = append(pasts, past{
 			base:    info.Zxid,
+			at:      at,
 			load:    func() (*replica.State, error) { return readSnapshot(dir, info.Zxid) },
 			records: func(s *replica.State, fn func(record.Record) error) error { return recordsAfter(dir, s, fn) },
 		})

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/backup/pull"
@@ -34,6 +36,7 @@ func reportUnasked(has pull.Holdings, report func(string)) {
 func pastOf(ctx context.Context, r *pull.Reader, has pull.Holdings, s pull.Snapshot) past {
 	return past{
 		base: s.Zxid,
+		at:   s.At,
 		load: func() (*replica.State, error) { return r.State(ctx, s) },
 		records: func(state *replica.State, fn func(record.Record) error) error {
 			return r.Records(ctx, wal.Position{Zxid: state.Zxid, Chain: state.Chain}, has.Head.Zxid, func(records []record.Record) error {
@@ -48,21 +51,31 @@ func pastOf(ctx context.Context, r *pull.Reader, has pull.Holdings, s pull.Snaps
 	}
 }
 
-// pastsOf yields the pasts of one server, the shortest first, and then those of the server that reaches back farthest.
-func pastsOf(ctx context.Context, r *pull.Reader, report func(string)) func(yield func(past, error) bool) {
-	farthest := func(ctx context.Context) (pull.Holdings, error) { return r.HoldingsSince(ctx, time.Time{}) }
+// pastsOf yields the shortest past that suits, and then those of the server that reaches back farthest, the longest first.
+func pastsOf(ctx context.Context, r *pull.Reader, suits func(past) bool, report func(string)) iter.Seq2[past, error] {
+	shortest := func(has pull.Holdings) int {
+		return slices.IndexFunc(has.Snapshots, func(s pull.Snapshot) bool { return suits(pastOf(ctx, r, has, s)) })
+	}
 	return func(yield func(past, error) bool) {
-		for _, ask := range []func(context.Context) (pull.Holdings, error){r.Holdings, farthest} {
-			has, err := ask(ctx)
-			if err != nil {
-				yield(past{}, err)
+		near, err := r.Holdings(ctx)
+		if i := shortest(near); err == nil && i >= 0 && !yield(pastOf(ctx, r, near, near.Snapshots[i]), nil) {
+			return
+		}
+		var far pull.Holdings
+		if err == nil {
+			far, err = r.HoldingsSince(ctx, time.Time{})
+		}
+		if err != nil {
+			yield(past{}, err)
+			return
+		}
+		reportUnasked(far, report)
+		if i := shortest(far); shortest(near) < 0 && i >= 0 && !yield(pastOf(ctx, r, far, far.Snapshots[i]), nil) {
+			return
+		}
+		for _, s := range slices.Backward(far.Snapshots) {
+			if !yield(pastOf(ctx, r, far, s), nil) {
 				return
-			}
-			reportUnasked(has, report)
-			for _, s := range has.Snapshots {
-				if !yield(pastOf(ctx, r, has, s), nil) {
-					return
-				}
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"time"
@@ -38,6 +39,9 @@ type Target struct {
 // ReadUntilShort.
 func (r *Restore) Read(ctx context.Context) (Loaded, error) {
 	state, err := ReadUntilShort(resources.Shortage(), func() (Loaded, error) { return r.read(ctx) })
+	if errors.Is(err, errMemoryShort) {
+		err = fmt.Errorf("nothing was changed: %w", err)
+	}
 	if err != nil {
 		return state, err
 	}

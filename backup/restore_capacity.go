@@ -30,14 +30,14 @@ const runElsewhere = "run it on another machine or in a container of its own, wi
 
 // errMemoryShort suggests trying again later, because an idle server releases the memory that it used for a burst of
 // writes.
-var errMemoryShort = errors.New("too little memory is free for the backup's tree; nothing was changed; " +
+var errMemoryShort = errors.New("too little memory is free for a copy of the tree; " +
 	"try again when the servers here are idle, or " + runElsewhere)
 
 // ReadUntilShort calls the function 'read', but gives up when free memory runs low, so that the OOM killer does not end
 // a server on the same machine. It cannot check in advance, because the size of a tree is known only after it has been
 // read. The reading cannot be canceled, so the process must exit if this function has given up.
-func ReadUntilShort(isShort func() bool, read func() (Loaded, error)) (Loaded, error) {
-	var state Loaded
+func ReadUntilShort[T any](isShort func() bool, read func() (T, error)) (T, error) {
+	var state, none T
 	done := make(chan error, 1)
 	go func() {
 		var err error
@@ -52,7 +52,7 @@ func ReadUntilShort(isShort func() bool, read func() (Loaded, error)) (Loaded, e
 			return state, err
 		case <-ticker.C:
 			if isShort() {
-				return Loaded{}, errMemoryShort
+				return none, errMemoryShort
 			}
 		}
 	}

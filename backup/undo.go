@@ -7,46 +7,56 @@ import (
 	"fmt"
 	"io/fs"
 	"iter"
+	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/zabkeeper/zabkeeper/backup/pull"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/client/remote"
 	"github.com/zabkeeper/zabkeeper/client/subtree"
-	"github.com/zabkeeper/zabkeeper/internal/diagnostics/wording"
 	"github.com/zabkeeper/zabkeeper/tree"
-	"github.com/zabkeeper/zabkeeper/wire"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// Undo takes back the last change of a path, or the last deletions below it, through Restore.Subtree's steps (design
-// note "An undo is a guarded restore"). Call Find, then Run, and finally Close.
+// The limits of Undo.ListMax.
+const (
+	listedMin = 3
+	ListedMax = 10
+)
+
+// Undo returns a subtree to a moment, through Restore.Subtree's steps (design note "An undo is a guarded restore").
+// Call Find, Choose, Run, and finally Close.
 type Undo struct {
 	Path string
-	// Zxid, if it is not 0, names a transaction of the change. That also finishes an undo that was interrupted.
-	Zxid zxid.Zxid
+	// Until or UpTo, if set, name the moment. The list then begins with the first change after it.
+	Until time.Time
+	UpTo  zxid.Zxid
+	// Zxid, if it is not 0, is a transaction of the change to take back, which must be the last.
+	Zxid        zxid.Zxid
+	OnlyMissing bool // as in subtree.Undo
+	ListMax     int  // limits the list
 	// Source is an address, as for Read, or empty for the log of the cluster itself.
 	Source string
 	Report func(text string) // gets warnings and notes, for people
 
 	zk    *client.Client
+	found *search
 	saved *subtree.Saved
 }
 
-// LaterWriteError refuses an undo that would also take back another write.
-type LaterWriteError struct {
-	Change *Change // nil if none was found
-	Write  *Write  // the last one
+// ChangeList has the last changes of a subtree.
+type ChangeList struct {
+	Changes []*Change // the oldest first
+	Since   time.Time // how far back the list reaches; zero if that is unknown
+	IsAll   bool      // there is no earlier change
+	// Last is the index of the last change that is no undo. Unless Doubt is nil, a person has to choose what to take back.
+	Last  int
+	Doubt error
 }
 
-func (e *LaterWriteError) Error() string {
-	return fmt.Sprintf("transaction %s has written %s later", e.Write.Zxid, wording.PrintableLine(e.Write.Path))
-}
-
-// Find returns the change. It may fail with a *LaterWriteError.
-func (u *Undo) Find(ctx context.Context, to Target) (_ *Change, err error) {
+// Find reads the log. The list is empty only if nothing has changed since the given moment.
+func (u *Undo) Find(ctx context.Context, to Target) (_ *ChangeList, err error) {
 	if u.zk, err = to.dialSuper(ctx, "undo"); err != nil {
 		return nil, err
 	}
@@ -54,23 +64,14 @@ func (u *Undo) Find(ctx context.Context, to Target) (_ *Change, err error) {
 	if u.Source != "" {
 		search = u.searchFiles
 	}
-	s, err := search(ctx, to)
-	if err != nil {
+	if u.found, err = search(ctx, to); err != nil {
 		return nil, err
 	}
-	if err := u.checkFound(s); err != nil {
-		return nil, err
-	}
-	c := s.change
-	slices.Sort(c.Ephemerals)
-	u.saved, err = subtree.Undo{
-		Root:    u.Path,
-		After:   s.state.Tree.ScanNodes,
-		Before:  c.before,
-		Mark:    fmt.Sprintf("%s%x", markPrefix, uint64(c.First.Zxid)),
-		Resumes: u.Zxid != 0,
-	}.Save()
-	return c, err
+	return u.found.list()
+}
+
+func (u *Undo) query() query {
+	return query{root: u.Path, after: moment{u.Until, u.UpTo}, named: u.Zxid, listMax: min(max(u.ListMax, listedMin), ListedMax)}
 }
 
 func (u *Undo) searchCluster(ctx context.Context, to Target) (*search, error) {
@@ -79,7 +80,7 @@ func (u *Undo) searchCluster(ctx context.Context, to Target) (*search, error) {
 		return nil, err
 	}
 	defer r.Close()
-	return u.search(pastsOf(ctx, r, u.Report))
+	return u.query().search(pastsOf(ctx, r, u.query().suits, u.Report))
 }
 
 func (u *Undo) searchFiles(ctx context.Context, to Target) (*search, error) {
@@ -97,29 +98,45 @@ func (u *Undo) searchFiles(ctx context.Context, to Target) (*search, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := u.search(eachPast(pasts...))
+	// Backups may reach back for months, so this goes back one at a time. A copied snapshot's time can be too late.
+	first := max(0, slices.IndexFunc(pasts, u.query().suits))
+	late := slices.Clone(pasts[:first])
+	slices.Reverse(late)
+	s, err := u.query().search(eachPast(slices.Concat(pasts[first:], late)...))
 	if err == nil && (&Loaded{State: s.state}).firstProof().cluster != self.Cluster {
 		err = fmt.Errorf("%s is of another cluster; to take a subtree from there, use 'zabkeeper backup restore --path'", u.Source)
 	}
 	return s, err
 }
 
-// search goes through the pasts, the shortest first, until one is conclusive. An older snapshot stands in
-// for one that is damaged.
-func (u *Undo) search(pasts iter.Seq2[past, error]) (found *search, failure error) {
+// suits reports whether a past seems to begin early enough.
+func (q query) suits(p past) bool { return !q.excludes(p) && !q.after.precedes(p.base, p.at) }
+
+func (q query) excludes(p past) bool {
+	return q.named != 0 && p.base >= q.named || q.after.zxid != 0 && p.base > q.after.zxid
+}
+
+// search goes through the pasts until no earlier one could change the result. It holds one tree at a time. Another snapshot
+// stands in for one that is damaged.
+func (q query) search(pasts iter.Seq2[past, error]) (found *search, failure error) {
+	var best *past
+	var lacks zxid.Zxid
 	for p, err := range pasts {
 		if err != nil {
 			return nil, err
 		}
-		if u.Zxid != 0 && p.base >= u.Zxid || found != nil && p.base >= found.base {
+		if q.excludes(p) || best != nil && p.base >= lacks {
 			continue
 		}
-		s, err := searchPast(p, u.Path, u.Zxid)
-		switch {
-		case err == nil && s.isConclusive():
-			return s, nil
+		if found != nil {
+			found = nil
+			runtime.GC()
+		}
+		switch s, err := searchPast(p, q); {
 		case err == nil:
-			found = s
+			if found, best, lacks = s, &p, s.lacks(); lacks == 0 {
+				return s, nil
+			}
 		case errors.Is(err, errMissing), errors.Is(err, fs.ErrNotExist), errors.Is(err, pull.ErrRemoved): // a running server removes its old files
 		case IsDamaged(err):
 			failure = cmp.Or(failure, err)
@@ -127,40 +144,72 @@ func (u *Undo) search(pasts iter.Seq2[past, error]) (found *search, failure erro
 			return nil, err
 		}
 	}
-	switch {
+	switch z := cmp.Or(q.named, q.after.zxid); {
 	case failure != nil: // what cannot be read may be part of the change
 		return nil, failure
-	case found == nil && u.Zxid != 0:
-		return nil, fmt.Errorf("the log does not reach back to %s; %s", u.Zxid, adviceForOlder)
-	case found == nil:
+	case best == nil && z != 0:
+		return nil, fmt.Errorf("the log does not reach back to %s; %s", z, adviceForOlder)
+	case best == nil:
 		return nil, fmt.Errorf("no snapshot is continued by the log; %s", adviceForOlder)
+	case found == nil:
+		return searchPast(*best, q)
 	}
 	return found, nil
 }
 
 const adviceForOlder = "name a continuous backup after the path, or use 'zabkeeper backup restore --path'"
 
-// checkFound returns an error unless the search has found a change that can be undone.
-func (u *Undo) checkFound(s *search) error {
-	c, path := s.change, wording.PrintableLine(u.Path)
+// list returns the result of a search, or an error if there is nothing to go back to.
+func (s *search) list() (*ChangeList, error) {
+	l := &ChangeList{Changes: s.changes, Since: s.start.at, IsAll: s.start.zxid == 0 && !s.dropped, Last: s.lastChange()}
+	begins := fmt.Sprintf("the log begins only %s; %s", describeStart(s.start.zxid, s.start.at), adviceForOlder)
+	if s.start.isRestore {
+		begins = fmt.Sprintf("a restore or a migration has replaced the tree at %s; to go back further, use 'zabkeeper backup restore --path'",
+			FormatTime(s.start.at))
+	} else if s.start.zxid == 0 {
+		begins = "the cluster began at " + FormatTime(s.start.at)
+	}
 	switch {
-	case u.Zxid != 0 && !c.has(u.Zxid):
-		return fmt.Errorf("%s is neither a change of %s nor a deletion below it, or it is an undo; 'zabkeeper history --path' lists the changes", u.Zxid, path)
-	case c == nil && s.last != nil && !s.last.isUndo():
-		return &LaterWriteError{Write: s.last}
-	case c == nil && s.base == 0:
-		return fmt.Errorf("%s was never changed", path)
-	case c == nil:
-		return fmt.Errorf("found no change of %s, but the log begins only %s; for an older change, %s", path, describeStart(s.base, s.since), adviceForOlder)
-	// Applications release locks and delete the entries of queues all the time. Whoever undoes a deleteall does not mean those.
-	case c.follows != nil && c.isRoutine() && !c.isUndone && u.Zxid == 0:
-		return &LaterWriteError{Change: c.follows, Write: s.last}
-	case c.isOverwritten:
-		return &LaterWriteError{Change: c, Write: s.last}
-	case s.state.Tree.IsEphemeral(u.Path), c.before[u.Path] != nil && c.before[u.Path].Kind == wire.NodeEphemeral:
-		return fmt.Errorf("%s is or was an ephemeral znode, which belongs to its session; no change of it can be undone", path)
-	case c.mayBeUndo && u.Zxid == 0:
-		return fmt.Errorf("the last change of %s may itself be an undo, which began before the log does; to undo it all the same, add --zxid %s", path, c.First.Zxid)
+	case s.after.isNewest() && len(s.changes) == 0:
+		return nil, fmt.Errorf("found no change of that path, other than of ephemeral znodes; %s", begins)
+	case s.after.isNewest():
+		if l.Doubt = s.doubt(); s.dropped {
+			l.Since = s.changes[0].At
+		}
+		return l, nil
+	case !s.reachesMoment():
+		return nil, fmt.Errorf("that moment is too early: %s", begins)
+	case s.after.zxid == 0:
+		return l, s.cut.check(time.Now())
+	case s.cut.end != s.after.zxid:
+		return nil, fmt.Errorf("the log has no transaction %s; the last one before it is %s", s.after.zxid, s.cut.end)
+	}
+	return l, nil
+}
+
+// doubt returns nil if an undo without a moment can only mean the last change.
+func (s *search) doubt() error {
+	i := s.lastChange()
+	if i < 0 || s.changes[i].Omitted > 0 || slices.ContainsFunc(s.changes[i+1:], func(u *Change) bool { return !s.changes[i].has(u.undoes) }) {
+		return errors.New("the last change is itself an undo")
+	}
+	switch c := s.changes[i]; {
+	case s.named != 0 && !c.has(s.named):
+		return fmt.Errorf("%s is not part of the last change; there may be a later write", s.named)
+	case c.Created > 0 && c.elsewhere.HasDeleted:
+		return errors.New("the last change has also deleted elsewhere, as mv does, so this may be the only copy")
+	case s.named != 0:
+		return nil
+	case c.MayBeOlder:
+		return errors.New("the last change may have begun before the log does")
+	case !c.isOneWriteOf(s.root) && (!c.onlyDeletes() || c.Op == tree.OpReap):
+		return errors.New("the last change is neither a client's deletion, nor one write of the path itself")
+	case c.Created > 0 && len(c.elsewhere.Writes) > 0:
+		return errors.New("the last change has created znodes, and has also written elsewhere")
+	case c.Created > 0 && i > 0:
+		return errors.New("the last change has created znodes, and is not the only change")
+	case c.followsDeletion:
+		return errors.New("there was another deletion in the minute before the last change")
 	}
 	return nil
 }
@@ -184,42 +233,4 @@ func (u *Undo) Close() {
 	if u.zk != nil {
 		remote.Close(u.zk)
 	}
-}
-
-// IsUndone reports whether an undo of the change has begun.
-func (c *Change) IsUndone() bool { return c.isUndone }
-
-// Describe says what the write was, and who made it when. The function 'show' returns the text for a path.
-func (w *Write) Describe(show func(path string) string) string {
-	return w.describe(w.Op.String() + " of " + show(w.Path))
-}
-
-// Describe is like Write.Describe.
-func (c *Change) Describe(show func(path string) string) string {
-	if !c.First.onlyDeletes || c.Deleted == 1 {
-		return c.First.Describe(show)
-	}
-	what := fmt.Sprintf("deletion of %d znodes", c.Deleted)
-	if c.Last.Zxid != c.First.Zxid {
-		what += ", ending with " + show(c.Last.Path) + " at " + FormatTime(c.Last.At) + ", begun"
-	} else {
-		what += ", including " + show(c.Last.Path) + ","
-	}
-	return c.First.describe(what)
-}
-
-func (w *Write) describe(what string) string {
-	who := wording.PrintableLine(strings.Join(append(slices.Clone(w.Client.Identities), fmt.Sprintf("session 0x%x", w.Session)), ", "))
-	if w.Client.Address != "" {
-		who += ", from " + wording.PrintableLine(w.Client.Address)
-	}
-	switch {
-	case w.isUndo():
-		who = "an undo, " + who
-	case w.Op == tree.OpMirror:
-		who = "a restore or a migration"
-	case w.Op == tree.OpReap:
-		who = "the servers"
-	}
-	return fmt.Sprintf("%s at %s (zxid %s), by %s", what, FormatTime(w.At), w.Zxid, who)
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,180 +16,219 @@ import (
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
-// markPrefix begins the subtree.Undo.Mark of an undo. The zxid of the change follows, in hexadecimal digits.
+// markPrefix begins the subtree.Undo.Mark of an undo. The first zxid that it takes back follows, in hexadecimal digits.
 const markPrefix = "/zookeeper/undo-0x"
 
-// Write is a transaction that has changed a subtree.
-type Write struct {
-	Zxid    zxid.Zxid
-	At      time.Time
-	Op      tree.Op
-	Session uint64
-	Client  tree.Client
-	Path    string // the topmost znode of the subtree that it has changed
-	// IsScattered is set if it has also changed znodes of the subtree that are not below Path.
-	IsScattered bool
-
-	undoes       zxid.Zxid // if it belongs to an undo: the first transaction of that change
-	deleted      int       // how many znodes of the subtree it has deleted
-	onlyDeletes  bool      // it has done nothing else there
-	replacesRoot bool      // it has created or deleted the subtree's root
+// query says what a search looks for.
+type query struct {
+	root    string
+	after   moment    // if it is set, the list begins with the first change after it
+	named   zxid.Zxid // Undo.Zxid
+	listMax int
 }
 
-// Change is what one undo takes back: a transaction, or one session's unbroken run of deletions, because a deleteall has
-// no id in the log.
-type Change struct {
-	First, Last Write
-	Deleted     int // how many znodes of the subtree it has deleted
-	// Elsewhere has the first paths outside the subtree that it has changed.
-	Elsewhere        []string
-	ElsewhereHasMore bool
-	// Ephemerals are the ephemeral znodes that it has changed or deleted, sorted.
-	Ephemerals []string
-	// MayBeOlder is set if the run of deletions may have begun before the records that were read.
-	MayBeOlder bool
-	// Break is another session's write between earlier deletions of this session and the run, or nil.
-	Break *Write
-	// MovedFrom is the topmost znode that the change has deleted elsewhere while it created the subtree, as mv does. Its undo
-	// would then delete the only copy. It is empty once an undo of those deletions has begun.
-	MovedFrom string
-
-	before        map[string]*wire.MirrorNode // as in subtree.Undo
-	follows       *Change                     // another session's deleteall, not undone, after which there were only routine deletions
-	isOverwritten bool                        // there is a write after it, other than its undo
-	isUndone      bool                        // an undo has begun
-	mayBeUndo     bool                        // it may itself be an undo, whose mark is before the records that were read
-}
-
-// elsewhereMax limits Change.Elsewhere.
-const elsewhereMax = 10
-
-func (c *Change) has(z zxid.Zxid) bool { return c != nil && c.First.Zxid <= z && z <= c.Last.Zxid }
-
-// isMinor reports whether the change has deleted at most one znode, or only ephemeral ones, as the release of a lock does.
-func (c *Change) isMinor() bool { return c.Deleted <= 1 || c.Deleted == len(c.Ephemerals) }
-
-// isRoutine reports whether the change looks like an application's daily deletions. A deleteall that deletes one znode at a
-// time differs in that it ends with their ancestor.
-func (c *Change) isRoutine() bool {
-	return c.Deleted > 0 && c.isMinor() || c.Last.deleted == 1 && !zpath.Within(c.First.Path, c.Last.Path)
-}
-
-// search replays a past, and finds the last change of a subtree that can be undone.
+// search replays a past, and lists the last changes of a subtree.
 type search struct {
-	root   string
-	wanted zxid.Zxid // if it is not 0, the change must have this transaction
-	state  *replica.State
-	base   zxid.Zxid
-	since  time.Time // of the first transaction
+	query
+	state *replica.State
+	start searchStart
 
-	change *Change
-	last   *Write // the last write in the subtree
+	changes []*Change
+	dropped bool    // the list has lost its first changes
+	recent  []dated // the deletions of the last togetherWithin that have not been undone
+	cut     cut     // divides the log at the moment
+	isAfter bool    // the replay has passed the moment
 
-	// The current transaction has touched these znodes of the subtree and above it. The values are as in Change.before.
+	// The current transaction has touched these znodes of the subtree and above it. The values are as in Change.earlier.
 	touched map[string]*wire.MirrorNode
-	// sessions has what is known of the open sessions that have begun or written since the snapshot.
-	sessions map[uint64]sessionFacts
-	// hadChildren is set while the root is one that had or had lost children at the snapshot.
-	hadChildren bool
-	runsEnded   zxid.Zxid // no run of deletions goes on after this write
+	// early has the same for the time between the moment and the first change, in which only ephemeral znodes change.
+	early map[string]*wire.MirrorNode
+	// sessions has the open sessions that have begun since the snapshot or made an undo, each with the zxid in its mark.
+	sessions map[uint64]zxid.Zxid
 }
 
-type sessionFacts struct {
-	isKnown  bool      // all of its current run of deletions is after the snapshot
-	isNew    bool      // it has begun after the snapshot
-	deleting zxid.Zxid // its last write in the subtree, if that may be part of a longer run of deletions
-	undoes   zxid.Zxid // the change in its mark
+// searchStart is the earliest state to which a search can go back, and what that state shows about the time before it.
+type searchStart struct {
+	dated
+	isRestore bool // it is the end of a restore or a migration, whose writes are not those of clients
+	// No znode below the root was deleted after lostBelow, and neither the root nor an ancestor after lostAbove.
+	lostBelow, lostAbove zxid.Zxid
+	rootCreated          time.Time // zero if the root is missing
 }
 
-func searchPast(p past, root string, wanted zxid.Zxid) (*search, error) {
+func searchPast(p past, q query) (*search, error) {
 	state, err := p.load()
 	if err != nil {
 		return nil, err
 	}
-	s := &search{root: root, wanted: wanted, state: state, base: p.base,
-		touched: map[string]*wire.MirrorNode{}, sessions: map[uint64]sessionFacts{}}
-	stat, _ := state.Tree.Stat(root)
-	s.hadChildren = p.base != 0 && (stat.Cversion != 0 || stat.NumChildren != 0)
+	s := &search{query: q, state: state, start: startOf(state.Tree, q.root), cut: cut{until: q.after.time, end: p.base},
+		touched: map[string]*wire.MirrorNode{}, early: map[string]*wire.MirrorNode{}, sessions: map[uint64]zxid.Zxid{}}
+	s.start.dated = dated{p.base, p.at}
 	state.Tree.Observe(s.noteTouch)
-	return s, p.records(state, s.apply)
+	err = p.records(state, s.apply)
+	if s.cut.lastKept.zxid != 0 {
+		s.cut.begun = p.begun
+	}
+	return s, err
 }
 
-// isConclusive reports whether an earlier snapshot would lead to the same result.
-func (s *search) isConclusive() bool {
-	c := s.change
-	switch {
-	case s.base == 0:
-		return true
-	case s.last != nil && s.last.undoes != 0 && s.last.undoes <= s.base:
-		return false
-	case c == nil:
-		return s.last != nil || s.wanted != 0
+func startOf(t *tree.Tree, root string) (start searchStart) {
+	for n := range t.ScanNodes {
+		if string(n.Path) == root {
+			start.rootCreated = time.UnixMilli(n.Ctime)
+			start.lostAbove = min(start.lostAbove, zxid.Zxid(n.Czxid))
+		}
+		if n.Created == 0 || !concerns(n.Path, root) {
+			continue
+		}
+		stat, _ := t.Stat(string(n.Path))
+		if len(n.Path) == 1 {
+			stat.NumChildren-- // /zookeeper was never created
+		}
+		switch {
+		case n.Created == int64(stat.NumChildren): // it has never lost a child
+		case len(n.Path) < len(root):
+			start.lostAbove = max(start.lostAbove, zxid.Zxid(n.Pzxid))
+		default:
+			start.lostBelow = max(start.lostBelow, zxid.Zxid(n.Pzxid))
+		}
 	}
-	return c.isOverwritten || !c.MayBeOlder && !c.mayBeUndo
+	return start
+}
+
+// concerns reports whether a znode is in the subtree, or above it.
+func concerns(path []byte, root string) bool {
+	if n := min(len(path), len(root)); string(path[:n]) != root[:n] {
+		return false
+	}
+	p := string(path)
+	return (zpath.Within(p, root) || zpath.Within(root, p)) && !zpath.Within(p, "/zookeeper")
+}
+
+// lastDeletion returns the latest zxid before the start at which a znode of the subtree may have been deleted, or 0 if that
+// was not shortly before the given time.
+func (s *searchStart) lastDeletion(shortlyBefore time.Time) zxid.Zxid {
+	switch {
+	case shortlyBefore.Sub(s.at) >= togetherWithin:
+		return 0
+	case !s.rootCreated.IsZero() && shortlyBefore.Sub(s.rootCreated) >= togetherWithin:
+		return s.lostBelow
+	}
+	return max(s.lostBelow, s.lostAbove)
+}
+
+// lacks returns the last transaction before the start that could change the result, or 0.
+func (s *search) lacks() zxid.Zxid {
+	i := s.lastChange()
+	switch {
+	case s.start.isRestore, !s.after.isNewest() && s.reachesMoment():
+		return 0
+	case !s.after.isNewest(), i < 0, s.changes[i].MayBeOlder:
+		return s.start.zxid
+	case s.named != 0:
+		return 0
+	}
+	c := s.changes[i]
+	switch {
+	case i == 0 && c.Created > 0 && c.isOneWriteOf(s.root): // is it the only change?
+		if s.start.rootCreated.IsZero() {
+			return s.start.lostAbove
+		}
+		return s.start.zxid
+	// Taking back a new value harms nothing that an earlier znode of that name has had, so that is not worth another pass.
+	case c.Created+c.Deleted == 0 && c.isOneWriteOf(s.root):
+		return min(s.start.lostBelow, s.start.lastDeletion(c.At))
+	}
+	return s.start.lastDeletion(c.At)
+}
+
+func (s *search) reachesMoment() bool {
+	if s.after.zxid != 0 {
+		return s.start.zxid <= s.after.zxid
+	}
+	return !s.start.at.IsZero() && !s.start.at.After(s.after.time)
+}
+
+// lastChange returns the index of the last change that is no undo, or -1.
+func (s *search) lastChange() int {
+	i := len(s.changes) - 1
+	for i >= 0 && s.changes[i].IsUndo() {
+		i--
+	}
+	return i
 }
 
 func (s *search) noteTouch(path []byte, before *wire.MirrorNode) {
-	if n := min(len(path), len(s.root)); string(path[:n]) != s.root[:n] {
-		return
-	}
-	if _, noted := s.touched[string(path)]; noted {
-		return
-	}
-	p := string(path)
-	if !zpath.Within(p, s.root) && !zpath.Within(s.root, p) || zpath.Within(p, "/zookeeper") {
+	if _, noted := s.touched[string(path)]; noted || !concerns(path, s.root) {
 		return
 	}
 	if before != nil {
 		before = new(*before)
 		before.Path, before.Data = bytes.Clone(path), bytes.Clone(before.Data)
 	}
-	s.touched[p] = before
+	s.touched[string(path)] = before
 }
 
 func (s *search) apply(r record.Record) error {
 	if len(s.touched) > 0 {
 		s.touched = map[string]*wire.MirrorNode{} // clearing a map that was once large is slow
 	}
+	previous, wasInCharge := s.state.Zxid, s.state.Tree.Mirror().InCharge()
 	txn, res, err := applyKnown(s.state, r)
+	now := dated{zxid: r.Zxid}
+	if txn != nil && txn.TimeMs != 0 {
+		now.at = time.UnixMilli(txn.TimeMs)
+	}
+	s.noteTime(now)
 	if txn == nil || res.Failed() {
 		return err
 	}
-	if s.since.IsZero() && txn.TimeMs != 0 {
-		s.since = time.UnixMilli(txn.TimeMs)
-	}
 	s.noteSession(txn, res)
-	if len(s.touched) == 0 {
+	switch {
+	case !wasInCharge || !s.state.Tree.Mirror().InCharge():
+		s.start = searchStart{dated: now, isRestore: true}
+		s.changes, s.recent, s.dropped, s.early = nil, nil, false, map[string]*wire.MirrorNode{}
+		return nil
+	case len(s.touched) == 0, !s.after.isNewest() && !s.isAfter:
 		return nil
 	}
-	// The end of a session is no write, unless it takes the root with it.
-	if w := s.describe(r.Zxid, txn); w != nil && (txn.Op != tree.OpCloseSession || w.Path == s.root) {
+	if w := s.describe(txn); w.Path != "" {
+		w.Before, w.First, w.Last, w.At, w.until = previous, r.Zxid, r.Zxid, now.at, now.at
 		s.add(w, txn)
 	}
-	if c := s.change; c != nil && !c.isOverwritten {
-		for p, n := range s.touched {
-			if _, noted := c.before[p]; !noted {
-				c.before[p] = n
-			}
-		}
+	if len(s.changes) > 0 {
+		remember(s.changes[len(s.changes)-1].earlier, s.touched)
+	} else if s.isAfter {
+		remember(s.early, s.touched)
 	}
 	return nil
+}
+
+func (s *search) noteTime(now dated) {
+	if s.isAfter = s.isAfter || s.after.precedes(now.zxid, now.at); !s.isAfter {
+		s.cut.end = now.zxid
+	}
+	if now.at.IsZero() {
+		return
+	}
+	isFirst := s.cut.lastKept.zxid == 0 && s.cut.firstOmitted.zxid == 0
+	if isFirst && (s.start.at.IsZero() || now.at.Before(s.start.at)) {
+		s.start.at = now.at
+	}
+	s.cut.add(now)
 }
 
 func (s *search) noteSession(txn *tree.Transaction, res *tree.Result) {
 	switch txn.Op {
 	case tree.OpCreateSession:
-		s.sessions[res.Session.ID] = sessionFacts{isKnown: true, isNew: true}
+		s.sessions[res.Session.ID] = 0
 	case tree.OpCloseSession:
 		delete(s.sessions, txn.Session)
 	case tree.OpMulti:
 		for step := range txn.Steps {
 			if digits, ok := bytes.CutPrefix(step.Path, []byte(markPrefix)); ok && step.Op == wire.OpCheckNotExists && isSuper(txn) {
 				z, _ := strconv.ParseUint(string(digits), 16, 64) // 0 is no mark
-				s.sessions[txn.Session] = sessionFacts{undoes: zxid.Zxid(z)}
-				if s.change.has(zxid.Zxid(z)) {
-					s.change.MovedFrom = ""
-				}
+				s.sessions[txn.Session] = zxid.Zxid(z)
 			}
 			break
 		}
@@ -198,152 +238,112 @@ func (s *search) noteSession(txn *tree.Transaction, res *tree.Result) {
 
 func isSuper(txn *tree.Transaction) bool { return slices.Contains(txn.Identities.List(), tree.Super) }
 
-// describe returns what the current transaction has done to the subtree, or nil if it has at most raised counters.
-func (s *search) describe(z zxid.Zxid, txn *tree.Transaction) *Write {
-	w := Write{Zxid: z, At: time.UnixMilli(txn.TimeMs), Op: txn.Op, Session: txn.Session, onlyDeletes: true}
-	var changed []string
+// describe returns what the current transaction has done to the subtree. Path is empty if it has changed no persistent znode.
+func (s *search) describe(txn *tree.Transaction) *Change {
+	w := &Change{Op: txn.Op, Session: txn.Session, undoes: s.sessions[txn.Session]}
 	for p, before := range s.touched {
-		if len(p) < len(s.root) {
+		now, exists := s.state.Tree.Stat(p)
+		was, is := before != nil && before.Kind != wire.NodeEphemeral, exists && !s.state.Tree.IsEphemeral(p)
+		switch {
+		case len(p) < len(s.root):
+			if is && !was {
+				w.elsewhere.add(OtherWrite{"create", p})
+			}
 			continue
-		}
-		switch now, exists := s.state.Tree.Stat(p); {
-		case before != nil && !exists:
-			w.deleted++
-			w.replacesRoot = w.replacesRoot || p == s.root
-		case exists && (before == nil || now.Czxid != before.Czxid):
-			w.onlyDeletes = false
-			w.replacesRoot = w.replacesRoot || p == s.root
-		case exists && (now.Mzxid != before.Mzxid || now.Aversion != before.Aversion):
-			w.onlyDeletes = false
+		case was && !is:
+			w.Deleted++
+		case is && (!was || now.Czxid != before.Czxid):
+			w.Created++
+		case is && (now.Mzxid != before.Mzxid || now.Aversion != before.Aversion):
+			w.Set++
 		default:
 			continue
 		}
-		changed = append(changed, p)
-		if w.Path == "" || len(p) < len(w.Path) || len(p) == len(w.Path) && p < w.Path {
-			w.Path = p
-		}
+		w.Path = topmost(w.Path, p)
 	}
 	if w.Path == "" {
-		return nil
+		return w
 	}
-	w.IsScattered = slices.ContainsFunc(changed, func(p string) bool { return !zpath.Within(p, w.Path) })
 	w.Client = txn.Identities.Client()
-	w.undoes = s.sessions[w.Session].undoes
-	return &w
-}
-
-// CanBeUndone reports whether the write is of a kind that an undo of its path takes back.
-func (w *Write) CanBeUndone() bool {
-	return !w.isUndo() && w.Op != tree.OpMirror && w.Op != tree.OpCloseSession
-}
-
-func (w *Write) isUndo() bool { return w.undoes != 0 }
-
-// isWhole reports whether the write is a complete deleteall, and so not part of a run.
-func (w *Write) isWhole() bool { return w.Op == tree.OpDeleteRecursive || w.Op == tree.OpReap }
-
-// add decides what a write means for the change: it continues, undoes, replaces or follows it.
-func (s *search) add(w *Write, txn *tree.Transaction) {
-	c, facts := s.change, s.sessions[w.Session]
-	isLatest := c != nil && !c.isOverwritten
-	switch {
-	case isLatest && c.has(w.undoes):
-		c.isUndone = true
-	// The servers delete a container that the change has emptied.
-	case isLatest && w.Op == tree.OpReap && c.before[w.Path] != nil && c.before[w.Path].Kind != wire.NodePersistent && c.Deleted > 0:
-		return
-	case isLatest && !c.isUndone && w.onlyDeletes && !w.isWhole() && facts.deleting == c.Last.Zxid:
-		s.extend(w, txn)
-	case s.beginsChange(w):
-		s.change = &Change{First: *w, before: map[string]*wire.MirrorNode{}, follows: s.deleteAllBefore(w)}
-		s.noteDoubts(w, txn)
-		s.extend(w, txn)
-	case isLatest:
-		c.isOverwritten = true
-	}
-	facts.isKnown, facts.deleting = true, 0
-	if w.onlyDeletes && !w.isWhole() && !w.replacesRoot {
-		facts.deleting = w.Zxid
-	}
-	if w.Op != tree.OpCloseSession {
-		s.sessions[w.Session] = facts
-	}
-	if w.replacesRoot || w.isUndo() { // that ends every run
-		s.hadChildren = false
-		s.runsEnded = w.Zxid
-	}
-	s.last = w
-}
-
-func (s *search) beginsChange(w *Write) bool {
-	c := s.change
-	switch {
-	case w.isUndo(), w.Op == tree.OpMirror, w.Path != s.root && (!w.onlyDeletes || w.Op == tree.OpReap):
-		return false
-	case s.wanted != 0:
-		return w.Zxid <= s.wanted
-	}
-	// Applications create a missing parent at once. Whoever undoes a deleteall does not mean that create.
-	followsDeleteAll := c != nil && c.Deleted > 1 && c.Last.replacesRoot && !c.isUndone
-	return !followsDeleteAll || !w.replacesRoot || w.onlyDeletes || w.Session == c.Last.Session
-}
-
-// deleteAllBefore returns the value of Change.follows for a change that begins with this write.
-func (s *search) deleteAllBefore(w *Write) *Change {
-	switch c := s.change; {
-	case c == nil, c.isUndone, w.Path == s.root, w.isWhole():
-		return nil
-	case c.isMinor(), c.isRoutine() && c.follows != nil:
-		return c.follows
-	case c.Last.Session != w.Session:
-		return c
-	}
-	return nil
-}
-
-// noteDoubts notes what is unknown about the beginning of a new change.
-func (s *search) noteDoubts(w *Write, txn *tree.Transaction) {
-	c, facts := s.change, s.sessions[w.Session]
-	if w.onlyDeletes && !w.isWhole() && w.Op != tree.OpCloseSession {
-		c.MayBeOlder = s.hadChildren && !facts.isKnown
-		if facts.deleting > s.runsEnded {
-			c.Break = s.last
-		}
-	}
-	c.mayBeUndo = w.Op == tree.OpSetACL && s.base != 0 && !facts.isNew && isSuper(txn)
-}
-
-// extend adds the current transaction to the change.
-func (s *search) extend(w *Write, txn *tree.Transaction) {
-	c := s.change
-	c.Last = *w
-	c.Deleted += w.deleted
-	for p, before := range s.touched {
-		switch {
-		case before == nil && len(p) < len(s.root): // a parent that it has created
-			c.addElsewhere(p)
-		case before != nil && before.Kind == wire.NodeEphemeral && len(p) >= len(s.root):
-			c.Ephemerals = append(c.Ephemerals, p)
-		}
-	}
 	for step := range txn.Steps {
 		isSequentialRoot := step.Flags.Sequential() && strings.HasPrefix(s.root, string(step.Path))
-		if step.AuditName() != "" && !zpath.Within(string(step.Path), s.root) && !isSequentialRoot {
-			c.addElsewhere(string(step.Path))
-			isDeletion := step.Op == wire.OpDelete || step.Op == wire.OpDeleteRecursive
-			if isDeletion && w.replacesRoot && !w.onlyDeletes && (c.MovedFrom == "" || len(step.Path) < len(c.MovedFrom)) {
-				c.MovedFrom = string(step.Path)
-			}
+		if name := step.AuditName(); name != "" && !zpath.Within(string(step.Path), s.root) && !isSequentialRoot {
+			w.elsewhere.add(OtherWrite{name, string(step.Path)})
+			w.elsewhere.HasDeleted = w.elsewhere.HasDeleted || name == "delete"
 		}
+	}
+	return w
+}
+
+// add puts a transaction into the list.
+func (s *search) add(w *Change, txn *tree.Transaction) {
+	for len(s.recent) > 0 && w.At.Sub(s.recent[0].at) >= togetherWithin {
+		s.recent = s.recent[1:]
+	}
+	last := &Change{}
+	if len(s.changes) > 0 {
+		last = s.changes[len(s.changes)-1]
+	}
+	switch old := last.earlier[w.Path]; {
+	case w.Op == tree.OpReap && last.Deleted > 0 && old != nil && old.Kind != wire.NodePersistent:
+		return // the last change has emptied this container
+	case s.continues(last, w):
+		last.extend(w)
+	default:
+		s.begin(w, txn)
+	}
+	if w.IsUndo() {
+		s.recent = slices.DeleteFunc(s.recent, func(d dated) bool { return d.zxid >= w.undoes })
+	} else if w.Deleted > 0 {
+		s.recent = append(s.recent, dated{w.First, w.At})
 	}
 }
 
-func (c *Change) addElsewhere(path string) {
+// continues reports whether a transaction belongs to the last change.
+func (s *search) continues(last, w *Change) bool {
 	switch {
-	case slices.Contains(c.Elsewhere, path):
-	case len(c.Elsewhere) == elsewhereMax:
-		c.ElsewhereHasMore = true
-	default:
-		c.Elsewhere = append(c.Elsewhere, path)
+	case last.First == 0 || last.Session != w.Session || last.undoes != w.undoes:
+		return false
+	case w.IsUndo():
+		return true
+	case w.At.Sub(last.until) >= togetherWithin || last.onlyDeletes() != w.onlyDeletes():
+		return false
+	case w.onlyDeletes(): // --zxid takes back no deleteall that was complete before the one that it names
+		return w.First > s.named || last.Op != tree.OpDeleteRecursive && w.Op != tree.OpDeleteRecursive
 	}
+	_, repeats := last.earlier[w.Path]
+	return s.named == 0 && last.Op == w.Op && !repeats
+}
+
+// begin adds a change to the list.
+func (s *search) begin(c *Change, txn *tree.Transaction) {
+	c.earlier, c.followsDeletion = map[string]*wire.MirrorNode{}, len(s.recent) > 0
+	if len(s.changes) == 0 {
+		c.earlier = s.early
+	}
+	if _, isKnown := s.sessions[c.Session]; !isKnown && s.after.isNewest() && s.start.zxid != 0 && !s.start.isRestore {
+		isNamed := c.First == s.named && c.Op == tree.OpDeleteRecursive
+		continuesRun := len(s.changes) == 0 && c.onlyDeletes() && c.Op != tree.OpReap && !isNamed && s.start.lastDeletion(c.At) != 0
+		lacksMark := c.Op == tree.OpSetACL && isSuper(txn) && c.At.Sub(s.start.at) < togetherWithin // an undo's mark precedes it
+		c.MayBeOlder = continuesRun || lacksMark
+	}
+	if s.changes = append(s.changes, c); len(s.changes) > s.listMax {
+		s.shorten()
+	}
+}
+
+// shorten removes the change from the older half of the list that has deleted the least, because an application's daily writes
+// must not push a deleteall out. The first change after the moment stays.
+func (s *search) shorten() {
+	older := s.changes[:len(s.changes)-s.listMax/2]
+	if !s.after.isNewest() {
+		older = older[1:]
+	}
+	i := slices.Index(s.changes, slices.MinFunc(older, func(a, b *Change) int { return cmp.Compare(a.Deleted, b.Deleted) }))
+	if i > 0 {
+		s.changes[i-1].absorb(s.changes[i])
+	} else {
+		s.dropped = true
+	}
+	s.changes = slices.Delete(s.changes, i, i+1)
 }

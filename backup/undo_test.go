@@ -2,8 +2,10 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/embedded"
 	"github.com/zabkeeper/zabkeeper/node/replica"
 	"github.com/zabkeeper/zabkeeper/wire"
+	"github.com/zabkeeper/zabkeeper/zab/record"
 	"github.com/zabkeeper/zabkeeper/zab/zxid"
 )
 
@@ -44,12 +47,25 @@ func (s *undoServer) dial() *client.Client {
 	return zk
 }
 
+// prepare chooses the first change after the moment, or else the unmistakable one.
+func (s *undoServer) prepare(u *Undo) *ChangeList {
+	u.Source, u.ListMax, u.Report = s.data, ListedMax, func(text string) { s.Log(text) }
+	s.Cleanup(u.Close)
+	list, err := u.Find(s.Context(), s.to)
+	require.NoError(s, err)
+	require.NoError(s, list.Doubt)
+	if u.UpTo != 0 {
+		list.Last = 0
+	}
+	_, err = u.Choose(list.Last)
+	require.NoError(s, err)
+	return list
+}
+
 // undo interrupts the undo after its first transaction, if the argument says so.
 func (s *undoServer) undo(path string, z zxid.Zxid, interrupt bool) (*Change, map[subtree.Action]int, error) {
-	u := &Undo{Path: path, Zxid: z, Source: s.data, Report: func(text string) { s.Log(text) }}
-	defer u.Close()
-	change, err := u.Find(s.Context(), s.to)
-	require.NoError(s, err)
+	u := &Undo{Path: path, Zxid: z}
+	list := s.prepare(u)
 	ctx, cancel := context.WithCancel(s.Context())
 	defer cancel()
 	count, _, err := u.Run(ctx, false, func(subtree.Action, string) {
@@ -57,36 +73,118 @@ func (s *undoServer) undo(path string, z zxid.Zxid, interrupt bool) (*Change, ma
 			cancel()
 		}
 	})
-	return change, count, err
+	return list.Changes[list.Last], count, err
 }
 
-// checkEverySnapshot checks that the wanted change is found wherever the last snapshot was taken, and that a log which
-// begins there yields no other change, or says that it may be incomplete.
-func (s *undoServer) checkEverySnapshot(path string, want *Change) {
-	pasts, err := pastsIn(s.data)
-	require.NoError(s, err)
-	whole := pasts[len(pasts)-1]
-	end, err := Load(s.data, time.Time{})
-	require.NoError(s, err)
-	for z := zxid.New(end.Zxid.Epoch(), 1); z <= end.Zxid; z++ {
-		late := past{base: z, records: whole.records, load: func() (*replica.State, error) {
+// pastFrom returns the past that a snapshot of this zxid would begin.
+func (s *undoServer) pastFrom(z zxid.Zxid) past {
+	return past{base: z,
+		load: func() (*replica.State, error) {
+			if z == 0 {
+				return replica.NewState(), nil
+			}
 			state, err := loadAt(s.data, moment{zxid: z})
 			return state.State, err
-		}}
-		u := &Undo{Path: path}
-		found, err := u.search(eachPast(late, whole))
-		require.NoError(s, err)
-		require.NoError(s, u.checkFound(found), z)
-		assert.Equal(s, want.First, found.change.First, z)
-		assert.Equal(s, want.Last, found.change.Last, z)
+		},
+		records: func(state *replica.State, fn func(record.Record) error) error { return recordsAfter(s.data, state, fn) },
+	}
+}
 
-		found, err = u.search(eachPast(late))
+func (s *undoServer) lastZxid() zxid.Zxid {
+	end, err := Load(s.data, time.Time{})
+	require.NoError(s, err)
+	return end.Zxid
+}
+
+// checkEverySnapshot checks that the same change is taken back wherever the last snapshot was made, or none if want is nil.
+// A log that begins there must not offer a part of it.
+func (s *undoServer) checkEverySnapshot(path string, want *Change) {
+	q, end := query{root: path, listMax: ListedMax}, s.lastZxid()
+	for z := zxid.New(end.Epoch(), 1); z <= end; z++ {
+		found, err := q.search(eachPast(s.pastFrom(z), s.pastFrom(0)))
 		require.NoError(s, err)
-		if u.checkFound(found) == nil {
-			assert.Equal(s, want.Last, found.change.Last, z)
-			assert.True(s, found.change.First.Zxid == want.First.Zxid || found.change.MayBeOlder, z)
+		list, err := found.list()
+		require.NoError(s, err, z)
+		if want == nil {
+			assert.Error(s, list.Doubt, z)
+			continue
+		}
+		require.NoError(s, list.Doubt, z)
+		assert.Equal(s, want.First, list.Changes[list.Last].First, z)
+
+		found, err = q.search(eachPast(s.pastFrom(z)))
+		require.NoError(s, err)
+		if list, err := found.list(); err == nil && list.Doubt == nil {
+			assert.Equal(s, want.First, list.Changes[list.Last].First, z)
 		}
 	}
+}
+
+// write runs operations such as "+/a" to create, "=/a" to set and "-/a" to delete. Each argument has a session of its own.
+func (s *undoServer) write(sessions ...string) {
+	for _, session := range sessions {
+		zk := s.dial()
+		for word := range strings.FieldsSeq(session) {
+			var err error
+			switch word[0] {
+			case '+':
+				_, err = zk.Create(s.Context(), word[1:], nil, client.CreateOptions{})
+			case '=':
+				_, err = zk.Set(s.Context(), word[1:], []byte(session), client.AnyVersion)
+			default:
+				err = zk.Delete(s.Context(), word[1:], client.AnyVersion)
+			}
+			require.NoError(s, err, word)
+		}
+	}
+}
+
+func TestNoSnapshotHidesADoubt(t *testing.T) {
+	for _, sessions := range [][]string{
+		{"+/app +/app/a +/app/b", "-/app/a", "-/app/b"},
+		{"+/app +/app/a", "-/app/a", "=/app"},
+		{"+/app", "-/app", "+/app"},
+		{"+/app", "-/app", "+/app +/app/job", "-/app/job"},
+	} {
+		s := startUndoServer(t)
+		s.write(sessions...)
+		s.checkEverySnapshot("/app", nil)
+	}
+}
+
+func TestAFreshChangeNeedsOnlyTheNewestSnapshot(t *testing.T) {
+	for _, change := range []string{"=/app", "-/app/a -/app/b"} {
+		s := startUndoServer(t)
+		s.write("+/app +/app/a +/app/b +/other -/other")
+		newest := s.pastFrom(s.lastZxid())
+		s.write(change)
+		oldest := s.pastFrom(newest.base - 3)
+		oldest.load = func() (*replica.State, error) { return nil, errors.New("read too far") }
+		found, err := query{root: "/app", listMax: ListedMax}.search(eachPast(newest, oldest))
+		require.NoError(t, err, change)
+		assert.NoError(t, found.doubt(), change)
+	}
+}
+
+func TestDailyWritesKeepDeletionsInTheList(t *testing.T) {
+	s := startUndoServer(t)
+	beats := strings.Repeat("=/app ", 2*ListedMax)
+	s.write("+/app +/app/a +/app/b +/app/c", "-/app/a -/app/b", beats, "-/app/c", beats)
+	found, err := searchPast(s.pastFrom(0), query{root: "/app", listMax: ListedMax})
+	require.NoError(t, err)
+	require.Len(t, found.changes, ListedMax)
+	assert.Equal(t, []int{2, 1}, []int{found.changes[0].Deleted, found.changes[1].Deleted})
+	assert.Equal(t, 2*ListedMax, found.changes[0].Omitted)
+}
+
+func TestUndoRefusesATimeThatAWrongClockBlurs(t *testing.T) {
+	at := time.Now().Add(-time.Hour)
+	s := &search{query: query{after: moment{time: at}}, cut: cut{until: at}}
+	for i, offset := range []time.Duration{-time.Second, time.Second, -time.Second} {
+		s.noteTime(dated{zxid.Zxid(i + 1), at.Add(offset)})
+	}
+	_, err := s.list()
+	assert.ErrorIs(t, err, errWrongClock)
 }
 
 func TestInterruptedUndoIsFinished(t *testing.T) {
@@ -105,7 +203,7 @@ func TestInterruptedUndoIsFinished(t *testing.T) {
 	require.ErrorIs(t, err, context.Canceled)
 	require.Equal(t, 601, change.Deleted)
 	s.checkEverySnapshot("/app", change)
-	_, rest, err := s.undo("/app", change.Last.Zxid, false)
+	_, rest, err := s.undo("/app", change.Last, false)
 	require.NoError(t, err)
 	assert.NotZero(t, rest[subtree.Created])
 	assert.LessOrEqual(t, first[subtree.Created]+rest[subtree.Created], 601)

@@ -14,7 +14,7 @@ import (
 
 // firstCommands are those of a user's first week, in the order of the first help.
 var firstCommands = []string{"serve", "status", "put", "get", "ls", "delete", "watch", "cli", "lock", "elect",
-	"config", "cert", "node", "backup", "top", "history"}
+	"config", "cert", "node", "backup", "history", "undo"}
 
 // firstHelp returns the help of the program itself, which fits a screen of 24 lines together with the next prompt.
 func firstHelp(root *cobra.Command) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/zabkeeper/zabkeeper/backup"
 	"github.com/zabkeeper/zabkeeper/client"
 	"github.com/zabkeeper/zabkeeper/embedded"
 )
@@ -84,23 +85,28 @@ func (s *undoSite) fill(zk *client.Client, parent string, n int) {
 
 var undoLine = regexp.MustCompile(`zabkeeper (undo .* --zxid 0x.*)`)
 
-// follow runs the line that an undo has printed.
+// follow runs the line with --zxid that an undo has printed.
 func (s *undoSite) follow(output string, flags ...string) (status int, _ string) {
 	s.Helper()
 	line := undoLine.FindStringSubmatch(output)
 	require.NotNil(s, line, output)
-	status, stdout, stderr := run("", append(strings.Fields(strings.ReplaceAll(line[1], `"`, "")), flags...)...)
+	return runPrinted(line[1], flags...)
+}
+
+func runPrinted(line string, flags ...string) (status int, output string) {
+	status, stdout, stderr := run("", append(strings.Fields(strings.ReplaceAll(line, `"`, "")), flags...)...)
 	return status, stdout + stderr
 }
 
-// restore runs the restore that a refusal advises, without --dry-run.
-func (s *undoSite) restore(refusal string) {
+// pick runs the line of a row of the list, with --yes.
+func (s *undoSite) pick(list string, row int, flags ...string) (output string) {
 	s.Helper()
-	_, advice, found := strings.Cut(refusal, "zabkeeper backup restore --dry-run")
-	require.True(s, found, refusal)
-	words := strings.Fields(strings.NewReplacer("DATA_DIR", s.data, `"`, "").Replace(advice))
-	status, _, stderr := run("", append([]string{"backup", "restore"}, words...)...)
-	require.Zero(s, status, "%s%s", advice, stderr)
+	lines := regexp.MustCompile(`zabkeeper (undo .* --at 0x.*)`).FindAllStringSubmatch(list, -1)
+	require.GreaterOrEqual(s, len(lines), row, list)
+	require.NotContains(s, lines[row-1][1], "--yes")
+	status, output := runPrinted(lines[row-1][1], append(flags, "--yes")...)
+	require.Zero(s, status, output)
+	return output
 }
 
 const undoTree = "create -p /app/sub/a 1;create /app/sub/b 2;create /app/config blue;create /app/queue;create -s /app/queue/job- x"
@@ -117,7 +123,8 @@ func TestUndoTakesBackOneChangeOnce(t *testing.T) {
 		{"create -s /app/queue/job- y", "/app/queue/job-0000000001", "delete /app/queue/job-0000000001\n"},
 		{"deleteall /app", "/app", "deletion of 7 znodes"},
 		{"deleteall -b 2 /app", "/app", "deletion of 7 znodes"},
-		{"deleteall -b 1 /app/sub", "/app", "deletion of 3 znodes"},
+		{"deleteall -b 1 /app/sub", "/app", "the change before it stays: "},
+		{"deleteall /app/sub;deleteall /app/queue;deleteall /app/config", "/app", "deletion of 6 znodes"},
 	} {
 		t.Run(c.change, func(t *testing.T) {
 			forEachUndoSource(t, func(s *undoSite) {
@@ -147,18 +154,16 @@ func TestUndoRefuses(t *testing.T) {
 		sessions   []string
 		path, says string
 	}{
-		{[]string{"deleteall /app/sub", "set /app/config green"}, "/app", "the write:  setData of /app/config"},
-		{[]string{"deleteall /app/sub;setAcl /app/config world:anyone:r"}, "/app", "the write:  setACL of /app/config"},
-		{[]string{"deleteall /app/sub", "delete /app/queue/job-0000000000"}, "/app", "the write:  delete of /app/queue/job-0000000000"},
-		{[]string{"deleteall -b 2 /app/sub", "delete /app/config", "create /app/x;delete /app/x"}, "/app", "the change: deletion of 3 znodes"},
-		{[]string{"deleteall /app/sub", "delete /app/config;delete /app/queue/job-0000000000"}, "/app", "the change: deletion of 3 znodes"},
-		{[]string{"deleteall /app", "create /app;create -e /app/a;create -e /app/b;delete /app/a;delete /app/b"}, "/app", "the change: deletion of 7 znodes"},
-		{[]string{"set /app green", "create /app/x;delete /app/x;create /app/y"}, "/app", "later write"},
-		{[]string{"deleteall /app", "create /app"}, "/app", "the change: deletion of 7 znodes"},
-		{[]string{"set /app/config green"}, "/app", "zabkeeper undo /app/config"},
+		{[]string{"deleteall /app/sub", "set /app/config green"}, "/app", "3 deleted: /app/sub, ..."},
+		{[]string{"deleteall /app/sub;setAcl /app/config world:anyone:r"}, "/app", "nor one write of the path itself"},
+		{[]string{"deleteall /app/sub", "delete /app/queue/job-0000000000"}, "/app", "another deletion in the minute before"},
+		{[]string{"deleteall /app", "create /app;create -e /app/a;delete /app/a"}, "/app", "7 deleted: /app, ..."},
+		{[]string{"delete /app/config;create /app/config bad"}, "/app/config", "is not the only change"},
+		{[]string{"set /app/config bad", "set /app/config bad"}, "/app/config", "would write nothing"},
+		{[]string{"create -p /new/deep"}, "/new/deep", "has also written elsewhere"},
+		{[]string{"mv /app/sub /app/new"}, "/app/new", "the only copy"},
 		{[]string{"create -e /app/owner"}, "/app/owner", "ephemeral"},
-		{[]string{"create -e /app/owner;delete /app/owner"}, "/app", "only ephemeral znodes"},
-		{nil, "/absent", "never changed"},
+		{nil, "/absent", "found no change"},
 		{nil, "/zookeeper/quota", "belongs to the servers"},
 		{[]string{"delete /app/config"}, "/", "is a variable not set?"},
 	} {
@@ -186,11 +191,11 @@ func TestUndoOfADeleteAllInBatches(t *testing.T) {
 		s.sessions("deleteall -b 1000 /app/sub")
 		deleted := s.content()
 
-		status, output := s.undo("/app")
+		status, output := s.undo("/app/sub")
 		require.Equal(s, 1, status, "there is no terminal")
 		require.Equal(s, deleted, s.content())
 		assert.Contains(s, output, "cannot come back, because it is ephemeral: /app/sub/owner\n")
-		assert.Less(s, strings.Count(output, "\n"), 24, output)
+		assert.Contains(s, output, "create 4993 more")
 
 		status, output = s.follow(output)
 		require.Zero(s, status, output)
@@ -206,23 +211,87 @@ func TestUndoOfADeleteAllInBatches(t *testing.T) {
 	})
 }
 
-func TestUndoRefusesDeletionsAroundAnotherWrite(t *testing.T) {
+func TestUndoWithAZxidTakesBackOnlyThatChange(t *testing.T) {
+	for _, lines := range [][2]string{{"deleteall /app/sub", "deleteall /app/queue"}, {"set /app/config green", "set /app new"}} {
+		s := newUndoSite(t)
+		s.sessions(undoTree, lines[0]+";"+lines[1])
+		_, stat, err := s.dial().Get(t.Context(), "/app")
+		require.NoError(t, err)
+		status, output := s.undo("/app", "--yes", "--zxid", fmt.Sprintf("%#x", max(stat.Mzxid, stat.Pzxid)))
+		require.Zero(t, status, output)
+
+		want := newUndoSite(t)
+		want.sessions(undoTree, lines[0])
+		assert.Equal(t, want.content(), s.content())
+	}
+}
+
+func TestUndoAtAMoment(t *testing.T) {
 	forEachUndoSource(t, func(s *undoSite) {
-		s.sessions(undoTree)
-		zk := s.dial()
-		require.NoError(s, zk.Delete(s.Context(), "/app/sub/a", client.AnyVersion))
-		s.sessions("set /app/sub/b theirs")
-		between := s.content()
-		for _, path := range []string{"/app/sub/b", "/app/sub"} {
-			require.NoError(s, zk.Delete(s.Context(), path, client.AnyVersion))
+		s.sessions(undoTree, "setAcl /app/queue world:anyone:cdrwa")
+		before := s.content()
+		_, stat, err := s.dial().Get(s.Context(), "/app/queue/job-0000000000")
+		require.NoError(s, err)
+		at := fmt.Sprintf("%#x", stat.Czxid)
+		s.sessions("set /app/config secret;create /app/new x;setAcl /app/sub world:anyone:rcd;mv /app/sub/a /moved")
+		after := s.content()
+
+		for moment, says := range map[string]string{"": "is a variable not set?", "0x1": "no transaction 0x1", "0x7fffffffff": "no transaction",
+			"1000d": "too early", "2999-01-01 00:00:00Z": "in the future"} {
+			status, output := s.undo("/app", "--yes", "--at", moment)
+			assert.NotZero(s, status, moment)
+			assert.Contains(s, output, says)
 		}
-		status, output := s.undo("/app/sub", "--yes")
-		require.Equal(s, 1, status, output)
-		status, output = s.follow(output, "--yes")
+		status, plan := s.undo("/app", "--at", at)
+		assert.Equal(s, 1, status, "there is no terminal")
+		require.Equal(s, after, s.content())
+		assert.NotContains(s, plan, "secret\"")
+		for _, line := range []string{"delete /app/new\n", "setAcl /app/sub\n  widens the ACL by world:anyone:wa\n", "not undone: /moved (create)\n"} {
+			assert.Contains(s, plan, line)
+		}
+
+		status, output := s.undo("/app", "--at", at, "--values", "--yes")
 		require.Zero(s, status, output)
-		assert.Contains(s, output, "not undone: what this session has deleted before")
-		assert.Equal(s, between, s.content())
+		assert.Contains(s, output, "set /app/config\n  now:  \"secret\"\n  then: \"blue\"\n")
+		s.sessions("delete /moved")
+		assert.Equal(s, before, s.content())
+
+		status, list := s.undo("/app", "--yes")
+		require.Equal(s, 1, status, "that must not take back the undo")
+		s.pick(list, 1)
+		s.sessions("create /moved 1")
+		assert.Equal(s, after, s.content())
 	})
+}
+
+func TestUndoOfOnlyTheMissingKeepsTheRest(t *testing.T) {
+	forEachUndoSource(t, func(s *undoSite) {
+		s.sessions(undoTree, "create -s /app/queue/job- y;delete /app/queue/job-0000000000")
+		s.sessions("deleteall /app", "create -p /app/config default;create /app/queue;create /app/new 1")
+		_, list := s.undo("/app", "--only-missing")
+		row := regexp.MustCompile(`(?m)^ (\d)  .*7 deleted`).FindStringSubmatch(list)
+		require.NotNil(s, row, list)
+		n, _ := strconv.Atoi(row[1])
+		assert.Contains(s, s.pick(list, n), "keep /app/config\n")
+		assert.Equal(s, "default\n1\n1\ny\n", s.sessions("get /app/config;get /app/new;get /app/sub/a;get /app/queue/job-0000000001"))
+		s.sessions("create -s /app/queue/job- z") // its number must be free
+	})
+}
+
+func TestUndoDoesNotCrossARestore(t *testing.T) {
+	s := newUndoSite(t)
+	s.sessions(undoTree)
+	_, stat, err := s.dial().Get(t.Context(), "/app/config")
+	require.NoError(t, err)
+	backups := t.TempDir()
+	mustSucceed(t, "", "backup create "+backups+" "+s.address)
+	s.sessions("set /app/config green")
+	mustSucceed(t, "", "backup restore --replace --wait 0s "+backups+" "+s.address)
+	for _, flags := range [][]string{{"--yes"}, {"--yes", "--at", fmt.Sprintf("%#x", stat.Mzxid)}} {
+		status, output := s.undo("/app", flags...)
+		assert.Equal(t, 1, status, output)
+		assert.Contains(t, output, "has replaced the tree")
+	}
 }
 
 func TestUndoOfAPartNamesTheRest(t *testing.T) {
@@ -232,7 +301,7 @@ func TestUndoOfAPartNamesTheRest(t *testing.T) {
 		require.NoError(s, err)
 		status, output := s.undo("/app/config", "--yes")
 		require.Zero(s, status, output)
-		assert.Contains(s, output, "also changed, and not undone: /app/sub/a\n")
+		assert.Contains(s, output, "also changed, and not undone: /app/sub/a (setData)\n")
 		assert.Equal(s, "blue\nnew\n", s.sessions("get /app/config;get /app/sub/a"))
 
 		// An undo of the parent must not delete what an undo has brought back.
@@ -245,34 +314,29 @@ func TestUndoOfAPartNamesTheRest(t *testing.T) {
 	})
 }
 
-func TestUndoOfAnImportLeadsToARestore(t *testing.T) {
+func TestUndoOfAnImport(t *testing.T) {
 	forEachUndoSource(t, func(s *undoSite) {
 		s.sessions(undoTree, "create -e /app/sub/lock;delete /app/sub/lock", "set /app/sub/b wanted")
 		before := s.content()
-		_, stat, err := s.dial().Get(s.Context(), "/app/sub/b")
-		require.NoError(s, err)
 		const export = `{"export":"begin"}
 {"path":"/"}
 {"path":"/a","text":"new"}
 {"path":"/c","text":"new"}
 {"export":"end"}
 `
-		status, _, stderr := run(export, "import", "--replace", "--prune", s.address+"/app/sub")
+		status, _, stderr := run(export, "import", "--replace", "--prune", "--atomic", s.address+"/app/sub")
 		require.Zero(s, status, stderr)
 		imported := s.content()
 
 		status, refusal := s.undo("/app/sub", "--yes")
 		require.Equal(s, 1, status, refusal)
 		require.Equal(s, imported, s.content())
-		assert.Contains(s, refusal, "has changed several znodes below /app/sub")
-		assert.NotContains(s, refusal, "zabkeeper undo", "that would take back only a part")
-
-		s.restore(strings.ReplaceAll(refusal, "--at TIME", fmt.Sprintf("--at %#x", stat.Mzxid)))
+		s.pick(refusal, 1)
 		assert.Equal(s, before, s.content())
 	})
 }
 
-func TestUndoAdvisesARestoreOfTheSameCluster(t *testing.T) {
+func TestUndoPrintsLinesForTheSameCluster(t *testing.T) {
 	const elsewhere = "127.0.0.1:1"
 	for _, chroot := range []string{"", "/app"} {
 		for _, way := range []string{"variable", "flag before", "flag after", "profile"} {
@@ -299,26 +363,17 @@ func TestUndoAdvisesARestoreOfTheSameCluster(t *testing.T) {
 					require.NoError(t, os.WriteFile(filepath.Join(home, "zabkeeper", "clusters.toml"), entry, 0o600))
 					args = append(args, "--cluster", "staging")
 				}
-				status, _, refusal := run("", args...)
+				s.sessions(strings.Repeat("set /app/sub x;", backup.ListedMax) + "create /app/sub/theirs")
+				status, list, refusal := run("", args...)
 				require.Equal(s, 1, status, refusal)
-				s.restore(refusal)
+				status, history := runPrinted(regexp.MustCompile(`zabkeeper (history .*)`).FindStringSubmatch(list)[1])
+				assert.Zero(s, status, history)
+				assert.Contains(s, history, "/sub/theirs")
+				s.pick(list, backup.ListedMax)
 				assert.Equal(s, before, s.content())
 			})
 		}
 	}
-}
-
-func TestUndoNamesADeleteAllBeforeAWriteOfSeveralZnodes(t *testing.T) {
-	forEachUndoSource(t, func(s *undoSite) {
-		s.sessions(undoTree, "deleteall /app/sub")
-		_, err := s.dial().Multi(s.Context(), new(client.Ops).Set("/app/config", []byte("green"), -1).Set("/app/queue", []byte("new"), -1))
-		require.NoError(s, err)
-		status, refusal := s.undo("/app", "--yes")
-		require.Equal(s, 1, status, refusal)
-		assert.Contains(s, refusal, "the change: deletion of 3 znodes")
-		assert.Contains(s, refusal, "--path /app --at 0x")
-		assert.NotContains(s, refusal, "zabkeeper undo", "that would take back only a part of the multi")
-	})
 }
 
 func TestUndoKeepsTheOnlyCopyAfterAMove(t *testing.T) {
@@ -326,15 +381,13 @@ func TestUndoKeepsTheOnlyCopyAfterAMove(t *testing.T) {
 		s.sessions(undoTree)
 		before := s.content()
 		s.sessions("mv /app/sub /app/new")
-		moved := s.content()
+		status, output := s.undo("/app/sub", "--yes")
+		require.Zero(s, status, output)
+		both := s.content()
 		status, refusal := s.undo("/app/new", "--yes")
 		require.Equal(s, 1, status, refusal)
-		require.Equal(s, moved, s.content())
-
-		status, output := s.follow(refusal, "--yes")
-		require.Zero(s, status, output)
-		status, output = s.undo("/app/new", "--yes")
-		require.Zero(s, status, output)
+		require.Equal(s, both, s.content())
+		assert.Contains(s, s.pick(refusal, 1), "this may delete the only copy")
 		assert.Equal(s, before, s.content())
 	})
 }

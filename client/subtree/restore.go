@@ -162,6 +162,9 @@ func (r *restoration) run(ctx context.Context, s *Saved) error {
 	if s.isAbsent {
 		all[0].unsaved = []string{s.root}
 	}
+	if r.guard != nil && r.guard.onlyMissing {
+		all = r.guard.selectMissing(all, r.onAction)
+	}
 	if err := r.guard.check(all); err != nil {
 		return err
 	}

@@ -23,6 +23,9 @@ func (r *restoration) removeChangedKinds(ctx context.Context, all []*nodeDiff) e
 		if err != nil {
 			return err
 		}
+		if err := r.guard.check(below); err != nil {
+			return err
+		}
 		if slices.ContainsFunc(below, (*nodeDiff).isEphemeral) {
 			r.keepKind(d)
 			continue

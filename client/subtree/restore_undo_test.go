@@ -92,3 +92,16 @@ func TestUndoResumesOnlyOnRequest(t *testing.T) {
 	require.NoError(t, restore())
 	assert.Equal(t, "good", string(f.current("/app/y/z/last").Data))
 }
+
+func TestUndoOfAnotherKindKeepsALaterChild(t *testing.T) {
+	f := start(t)
+	f.create("/app", "", client.ModePersistent)
+	earlier := f.current("/app")
+	earlier.Kind, earlier.Czxid = wire.NodeContainer, 1
+	saved, err := subtree.Undo{Root: "/app", After: slices.Values([]*wire.MirrorNode{f.current("/"), f.current("/app")}), Mark: "/mark",
+		Before: map[string]*wire.MirrorNode{"/app": earlier}, Resumes: true}.Save()
+	require.NoError(t, err)
+	f.create("/app/later", "theirs", client.ModePersistent)
+	require.ErrorIs(t, saved.Restore(t.Context(), f.zk, false, func(subtree.Action, string) {}), client.ErrBadVersion)
+	assert.Equal(t, "theirs", string(f.current("/app/later").Data))
+}

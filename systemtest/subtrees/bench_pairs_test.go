@@ -101,7 +101,7 @@ func undoBesideVerify(t *testing.T) {
 	compareSides(fmt.Sprintf("3 changes among %d znodes: milliseconds of CPU time, with the server's", znodes), 5,
 		cpu("backup restore --path", "backup restore --auth "+superLogin+" --path /app BACKUPS SERVER",
 			"cli SERVER set /app/n1 new", "cli SERVER delete /app/a/b/c", "cli SERVER setAcl /app/n2 ip:127.0.0.0/8:cdrwa"),
-		cpu("undo", "undo --yes --auth "+superLogin+" --server SERVER /app", "cli SERVER deleteall /app/a"),
+		cpu("undo", "undo --yes --zxid PZXID --auth "+superLogin+" --server SERVER /app", "cli SERVER deleteall /app/a"),
 		cpu("backup verify", "backup verify BACKUPS"))
 }
 

@@ -86,7 +86,7 @@ var jobs = []job{
 		before: slices.Concat(withBackup, []string{"cli SERVER set /copy new", "cli SERVER create /copy/new", "cli SERVER setAcl /copy ip:127.0.0.0/8:cdrwa"}),
 	},
 	{
-		name: "undo of 3 deletions", line: "undo --yes --auth " + superLogin + " --server LINK /copy", after: withoutCopy,
+		name: "undo of 3 deletions", line: "undo --yes --zxid PZXID --auth " + superLogin + " --server LINK /copy", after: withoutCopy,
 		before: slices.Concat(withCopy, []string{"cli SERVER create -p /copy/a/b/c", "cli SERVER deleteall /copy/a"}),
 	},
 	{name: "Cache", line: "RECIPE", requests: 2, kazoo: true, onPage: true},

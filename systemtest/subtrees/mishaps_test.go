@@ -221,7 +221,9 @@ func tryUndo(t *trial) bool {
 		t.asOwner("", "cli", t.server.Client, "deleteall", t.root+"/app/data")
 		t.login = superLogin
 	}
-	succeeded := t.run("", "undo", "--yes", "--server", t.address, t.root+"/app/data").status == 0
+	parent, _, err := t.owner.Exists(t.Context(), t.root+"/app")
+	require.NoError(t, err)
+	succeeded := t.run("", "undo", "--yes", "--zxid", fmt.Sprintf("%#x", parent.Pzxid), "--server", t.address, t.root+"/app/data").status == 0
 	t.wantDataDeleted(false)
 	if succeeded {
 		assert.Equal(t, t.before.exported(), t.settled("/app"))

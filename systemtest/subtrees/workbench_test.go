@@ -71,7 +71,7 @@ func (w *workbench) prepare(t *testing.T, lines ...string) {
 	}
 }
 
-// measure runs a program for a job. A last word that begins with < names its input.
+// measure runs a program for a job. A last word that begins with < names its input. PZXID stands for that of the last word.
 func (w *workbench) measure(t *testing.T, j job, program, line string) cost {
 	args := strings.Fields(w.words.Replace(line))
 	cmd := exec.CommandContext(t.Context(), program, args...)
@@ -86,6 +86,11 @@ func (w *workbench) measure(t *testing.T, j job, program, line string) cost {
 		linesMax = w.znodes + 1
 	}
 	w.prepare(t, j.before...)
+	if i := slices.Index(cmd.Args, "PZXID"); i >= 0 {
+		stat, _, err := w.server.cluster.Connect(t).Exists(t.Context(), args[len(args)-1])
+		require.NoError(t, err)
+		cmd.Args[i] = fmt.Sprintf("%#x", stat.Pzxid)
+	}
 	trips, serverTime := w.trips.Load(), cpuSecondsOf(t, w.server.PID())
 	c := measureCommand(t, cmd, j.status, linesMax)
 	c.trips = w.trips.Load() - trips

@@ -75,8 +75,9 @@ Without --at, the command refuses a continuous backup that is following this clu
 directory of one of its running servers, because their newest state is the present.
 
 With --path, only that subtree becomes what it was, while the cluster serves: znodes are
-created, set and deleted, and watches fire. Sessions and ephemeral znodes stay. See first
-what it would do with --dry-run. --path / needs --replace.
+created, set and deleted, and watches fire. Sessions and ephemeral znodes stay. Unlike 'undo',
+it does not ask, and overwrites what clients write meanwhile. See first what it would do with
+--dry-run. --path / needs --replace.
 
 With --salvage, BACKUP is a damaged data directory. The command restores everything before
 the damage, and says what is lost. It does not change the directory.`,
@@ -151,7 +152,7 @@ func (r *restorer) run(ctx context.Context, given func(flag string) bool, args [
 		return console.Exit(console.StatusFailed, err)
 	}
 	if r.path != "" {
-		return console.Failed(r.restoreSubtree(ctx, state))
+		return console.Failed(WithinMemory(func() error { return r.restoreSubtree(ctx, state) }))
 	}
 	return console.Failed(r.restoreTree(ctx, state))
 }
@@ -294,10 +295,16 @@ func (r *restorer) printRestored(state backup.Loaded, copied migration.Progress)
 // memory limit.
 func spareMemory() {
 	gctune.Tighten()
-	limitMemory()
+	gctune.Limit(resources.Memory().Bytes)
 }
 
-func limitMemory() { gctune.Limit(resources.Memory().Bytes) }
+// WithinMemory does the work of a command that holds a copy of the tree, perhaps beside a server. If memory runs short, it
+// returns while the work goes on, and the process must exit.
+func WithinMemory(work func() error) error {
+	spareMemory()
+	_, err := backup.ReadUntilShort(resources.Shortage(), func() (struct{}, error) { return struct{}{}, work() })
+	return err
+}
 
 // describeEnd says where a state ends.
 func describeEnd(state *backup.Loaded) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/zabkeeper/zabkeeper/backup"
+	"github.com/zabkeeper/zabkeeper/cli/internal/backups"
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
@@ -40,7 +41,8 @@ quotes, and of a value beyond 80 bytes only the beginning and the length.
 The log has only requests. With a filter, --values or --replay, the command replays them on
 a copy of the tree, and adds the result, the name of a sequential znode, and the ephemeral
 znodes that ended with a session. Only a value with result=ok was written. The replay needs
-as much memory as the tree; with DATA_DIR, --replay=false does without.
+as much memory as the tree, and stops if too little is free; with DATA_DIR, --replay=false
+does without.
 
 With -o json, each line is an object with op, zxid, session, server, time (milliseconds
 since 1970), address, identities and the arguments of the operation: path, version, flags
@@ -72,7 +74,6 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 			if h.filter, err = given.filter(time.Now()); err != nil {
 				return err
 			}
-			defer h.mentionHiddenValues()
 			if len(args) == 0 {
 				return h.ask(c.Context())
 			}
@@ -83,7 +84,10 @@ func newHistoryCommand(env *cluster.Environment) *cobra.Command {
 			if !c.Flags().Changed("replay") {
 				h.replay = h.values || h.filter.IsSet()
 			}
-			return console.Failed(h.print(args[0]))
+			if !h.replay {
+				return console.Failed(h.print(args[0]))
+			}
+			return console.Failed(backups.WithinMemory(func() error { return h.print(args[0]) }))
 		},
 	}
 	f := c.Flags()
@@ -133,6 +137,7 @@ func (h *history) printEntry(out io.Writer, e *backup.HistoryEntry) error {
 }
 
 func (h *history) print(dir string) error {
+	defer h.mentionHiddenValues()
 	out := bufio.NewWriter(h.env.Stdout)
 	gaps, err := backup.ReadHistory(dir, h.filter, h.replay, func(e *backup.HistoryEntry) error { return h.printEntry(out, e) })
 	err = errors.Join(err, out.Flush())

@@ -36,15 +36,20 @@ func (h *history) ask(ctx context.Context) error {
 		filter.Path = chroot.Add(filter.Path)
 	}
 	h.long = true
+	return cluster.Failed(backups.WithinMemory(func() error { return h.printFrom(ctx, target.At(target.Servers), chroot, &filter) }))
+}
+
+func (h *history) printFrom(ctx context.Context, target *cluster.Cluster, chroot backups.Chroot, filter *backup.HistoryFilter) error {
+	defer h.mentionHiddenValues()
 	out := bufio.NewWriter(h.env.Stdout)
-	err = backup.AskHistory(ctx, target.At(target.Servers), &filter, func(e *backup.HistoryEntry) error {
-		stripChroot(e, chroot, &filter)
+	err := backup.AskHistory(ctx, target, filter, func(e *backup.HistoryEntry) error {
+		stripChroot(e, chroot, filter)
 		return h.printEntry(out, e)
 	}, func(text string) {
 		_ = out.Flush() // the next one reports a failure
 		_, _ = fmt.Fprintln(h.env.Stderr, text)
 	})
-	return cluster.Failed(errors.Join(err, out.Flush()))
+	return errors.Join(err, out.Flush())
 }
 
 // stripChroot gives an entry the paths that the user knows, and removes its parts that concern only other znodes.

@@ -56,6 +56,9 @@ func (s *Service) disconnectRefusedClientsToRetry() {
 	}
 }
 
+// SuperSubjects returns the subjects of the super users' certificates that are in force. The caller must not change them.
+func (s *Service) SuperSubjects() []string { return s.opt.Auth.Policy().SuperSubjects }
+
 // applyReloadedPolicy acts on a reload of the users, passwords and access rules, if there was one. It logs the clients
 // with outdated passwords, and disconnects removed users, and the clients that were refused something by earlier
 // rules. The caller holds no lock.

@@ -112,16 +112,22 @@ func TestExportAndImportAgree(t *testing.T) {
 	f := newWritableFixture(t)
 	for i, test := range []struct {
 		data []byte // of each of two children
+		acl  string // of their parent
 		fits bool
 	}{
-		{make([]byte, 500_000), true}, // the file has 6 MB
-		{make([]byte, wire.FrameBytesMax/2-150), true},
-		{make([]byte, wire.FrameBytesMax/2-50), false},
+		{make([]byte, 500_000), "world:anyone:cdrwa", true}, // the file has 6 MB
+		{make([]byte, wire.FrameBytesMax/2-150), "world:anyone:cdrwa", true},
+		{make([]byte, wire.FrameBytesMax/2-150), "world:anyone:r", false}, // the parent needs a temporary entry
+		{make([]byte, wire.FrameBytesMax/2-250), "world:anyone:r", true},
+		{make([]byte, wire.FrameBytesMax/2-50), "world:anyone:cdrwa", false},
 	} {
 		root := fmt.Sprint("/", i)
 		for _, name := range []string{"/a", "/b"} {
 			f.must(f.c.Create(t.Context(), root+name, test.data, client.CreateOptions{Parents: true}))
 		}
+		acl, err := client.ParseACL(test.acl)
+		require.NoError(t, err)
+		f.must(f.c.SetACL(t.Context(), root, acl, client.AnyVersion))
 		var export struct {
 			Nodes   []json.RawMessage
 			Warning string

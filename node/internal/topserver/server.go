@@ -83,7 +83,7 @@ func (s *Server) handleAdminRequest(ctx context.Context, c *clients.Conn, line s
 		return nil, errors.New("the request is not valid JSON")
 	}
 	if q.Token != "" {
-		if err := s.tokens.authorize(&q.Request); err != nil {
+		if err := s.tokens.authorize(&q.Request, s.Clients.SuperSubjects()); err != nil {
 			return nil, err
 		}
 	}

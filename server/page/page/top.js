@@ -80,7 +80,7 @@ function showReport(tables, report, path) {
 
 // askForToken replaces the view. A browser cannot prove who runs it, but the command can.
 function askForToken(view) {
-  if (hasToken()) trouble('This server does not accept the token. It may have expired, or the server has restarted. Create another one.')
+  if (hasToken()) trouble('This server does not accept the token. An hour, a restart or the removal of an administrator ends it. Create another one.')
   setToken('')
   const field = el('input', { ariaLabel: 'Token', placeholder: 'Token', required: true, pattern: ' *[A-Z2-7]+ *', autocomplete: 'off', spellcheck: false })
   const form = el('form', { className: 'card locked' }, el('h1', {}, 'Top needs admin rights'),

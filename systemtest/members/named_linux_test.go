@@ -119,7 +119,7 @@ func TestCommandsStayWithTheNamedCluster(t *testing.T) {
 			run(t, "put", "--server", given, "/whose", namedValue)
 			before := other.LastZxid()
 			for _, command := range commands {
-				run(t, "put", "--server", given, "/a", "x")
+				run(t, "put", "--server", given, "/a", command) // a new value, which undo can take back
 				output := runWithServer(t, dir, command, given)
 				if after := other.LastZxid(); uint32(after) != 0 { // on a busy machine, it may have begun a new epoch
 					assert.LessOrEqual(t, after, before, "%s has written to the other cluster: %s", command, output)

@@ -278,6 +278,15 @@ func TestUndoOfOnlyTheMissingKeepsTheRest(t *testing.T) {
 	})
 }
 
+func TestUndoWithoutWritesNamesWhatStaysDifferent(t *testing.T) {
+	s := newUndoSite(t)
+	s.sessions(undoTree, "delete /app/config", "create /app/config default")
+	_, list := s.undo("/app", "--only-missing")
+	output := s.pick(list, 2)
+	assert.Contains(t, output, "keep /app/config\nthere is nothing to undo, except for 1 znode that must be kept\n")
+	assert.Contains(t, s.pick(list, 2, "-o", "json"), `"kept":1`)
+}
+
 func TestUndoDoesNotCrossARestore(t *testing.T) {
 	s := newUndoSite(t)
 	s.sessions(undoTree)

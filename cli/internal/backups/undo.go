@@ -165,7 +165,7 @@ func (u *undoer) run(ctx context.Context, target *cluster.Cluster) (err error) {
 		return fmt.Errorf("nothing was undone: %w%s", err, u.advise(err, i))
 	}
 	if plan.writes == 0 {
-		return u.reportNoWrites(i, isChosen, choice)
+		return u.reportNoWrites(i, isChosen, plan)
 	}
 	line := u.lineFor(i)
 	u.printChange(i, choice)
@@ -219,7 +219,7 @@ func (u *undoer) choose() (i int, isChosen bool, _ error) {
 }
 
 // reportNoWrites ends an undo whose plan is empty.
-func (u *undoer) reportNoWrites(i int, isChosen bool, choice *backup.Choice) error {
+func (u *undoer) reportNoWrites(i int, isChosen bool, plan undoPlan) error {
 	changes := u.list.Changes
 	isUndone := len(changes) > 0 && changes[len(changes)-1].IsUndo()
 	if !isChosen && !isUndone {
@@ -227,13 +227,17 @@ func (u *undoer) reportNoWrites(i int, isChosen bool, choice *backup.Choice) err
 		return errors.New("nothing was undone, because taking back the last change would write nothing; choose a line of the list")
 	}
 	if len(changes) > 0 {
-		u.printChange(i, choice)
+		u.printChange(i, plan.Choice)
 	}
-	text := "there is nothing to undo"
+	u.printSteps(plan)
+	text, kept := "there is nothing to undo", plan.count[subtree.Kept]
 	if isUndone {
 		text = "this change has already been undone"
 	}
-	u.say(text, map[string]any{"already_undone": isUndone})
+	if kept > 0 {
+		text += ", except for " + wording.Plural(kept, "znode") + " that must be kept"
+	}
+	u.say(text, map[string]any{"already_undone": isUndone, "kept": kept})
 	return nil
 }
 

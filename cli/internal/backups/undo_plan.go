@@ -89,8 +89,8 @@ func (u *undoer) printChange(i int, choice *backup.Choice) {
 	u.say(strings.Join(lines, "\n"), value)
 }
 
-// printPlan prints the writes that the undo would make, and the znodes that it would leave although they differ.
-func (u *undoer) printPlan(p undoPlan) {
+// printSteps prints the writes that the undo would make, and the znodes that it would leave although they differ.
+func (u *undoer) printSteps(p undoPlan) {
 	harmless := map[subtree.Action]int{}
 	for _, step := range p.steps {
 		var widens []string
@@ -109,8 +109,14 @@ func (u *undoer) printPlan(p undoPlan) {
 			u.say(fmt.Sprintf("%s %d more, which --dry-run lists", action, more), nil)
 		}
 	}
+}
+
+// printPlan prints the steps, their warnings, and their counts.
+func (u *undoer) printPlan(p undoPlan) {
+	u.printSteps(p)
 	if p.Elsewhere.HasDeleted && p.count[subtree.Deleted] > 0 {
-		u.say("warning: the same transactions have deleted elsewhere, as mv does, so this may delete the only copy; undo that path first", nil)
+		u.say("warning: the same transactions have deleted elsewhere, as mv does, so this may delete the only copy; "+
+			"undo that path first, if you have not yet", nil)
 	}
 	if p.count[subtree.DataSet] > 0 && !u.values && !u.yes {
 		u.say(console.ValuesLeftOut, nil)

@@ -137,9 +137,9 @@ type reader struct {
 func newReader(in io.Reader) *reader {
 	s := &source{Reader: in}
 	return &reader{in: s, json: jsontext.NewDecoder(s, json.RejectUnknownMembers(true),
-		// People write inputs too, with other tools: in capitals, or with the line breaks of the program base64.
+		// People write inputs too, with other tools: in capitals, with the line breaks of the program base64, or with bytes as numbers.
 		json.MatchCaseInsensitiveNames(true), jsonv1.MatchCaseSensitiveDelimiter(true),
-		jsonv1.ParseBytesWithLooseRFC4648(true), jsontext.AllowInvalidUTF8(true))}
+		jsonv1.ParseBytesWithLooseRFC4648(true), jsonv1.FormatBytesWithLegacySemantics(true), jsontext.AllowInvalidUTF8(true))}
 }
 
 // batch returns the next nodes, or none at the end of the input. If the input after these nodes cannot be read, it also

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
@@ -54,9 +55,17 @@ func TestMistakesInFieldsAreNamedWithoutTheirValues(t *testing.T) {
 		`{"path":"/a","acl":[1]}`:                  `line 3 of the input, /a: "acl" must be ` + fieldForms["acl"],
 		`{"path":"/a","TTL_ms":"secret"}`:          `line 3 of the input, /a: "ttl_ms" must be ` + fieldForms["ttl_ms"],
 	} {
-		_, err := newReader(strings.NewReader(`{"Path":"/","bytes":"c2Vj\ncmV0"}` + "\n\n" + text)).batch()
+		_, err := newReader(strings.NewReader(`{"Path":"/","bytes":"c2Vj\ncmV0"} {"path":"/b","bytes":[1,2]}` + "\n\n" + text)).batch()
 		if !errors.Is(err, ErrInput) || err.Error() != want {
 			t.Errorf("%s: got %v", text, err)
 		}
+	}
+}
+
+func TestAnErrorOfTheReaderKeepsItsText(t *testing.T) {
+	failure := errors.New("the disk has failed")
+	_, err := newReader(io.MultiReader(strings.NewReader(`{"path":"/a","te`), iotest.ErrReader(failure))).batch()
+	if want := "line 1 of the input, /a: " + ErrInput.Error() + ": the disk has failed"; !errors.Is(err, failure) || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
 	}
 }

@@ -1,6 +1,7 @@
 package subtree
 
 import (
+	"cmp"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
@@ -52,8 +53,8 @@ func explainJSON(err error) error {
 		return unusableError(fmt.Sprintf("it has the field %q twice; remove one", fieldAt(syntax.JSONPointer)))
 	case isSyntax:
 		return fmt.Errorf("%w: %w; %s", ErrInput, syntax.Err, format)
-	case !isMeaning:
-		return fmt.Errorf("%w: %w", ErrInput, err)
+	case !isMeaning: // the decoder puts its own name before an error of the reader
+		return fmt.Errorf("%w: %w", ErrInput, cmp.Or(errors.Unwrap(err), err))
 	case errors.Is(err, json.ErrUnknownName):
 		return fmt.Errorf("%w: unknown field %q; %s", ErrInput, meaning.JSONPointer.LastToken(), format)
 	case meaning.JSONPointer == "":

@@ -72,6 +72,8 @@ func (o *once) do(ctx context.Context, write *client.Ops) error {
 			createDir = false
 		case createDir && errors.Is(err, client.ErrInvalidACL) && slices.Contains(dirACL, markersCreator): // the client has no login
 			dirACL = append([]client.ACL(nil), dirACL[:len(dirACL)-1]...) // nil stands for the default
+		case createDir && failedWith(marker, client.ErrNoAuth): // the new parent admits all writers, so the client is none
+			return &client.OpError{Op: "write", Path: o.path, Err: client.ErrNoAuth}
 		case !createDir && failedWith(marker, client.ErrNoAuth) && o.dir == o.path+onceSuffix:
 			// The parent's creator did not know this writer: servers hide digests, and ACLs change. So the session uses its own.
 			if o.replyLost {

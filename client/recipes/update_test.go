@@ -1,9 +1,12 @@
 package recipes_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -136,4 +139,68 @@ func TestUpdateWithoutALoginOrASibling(t *testing.T) {
 	err = recipes.Update(t.Context(), c, "/closed/n", appendPlus)
 	assert.ErrorIs(t, err, client.ErrNoAuth)
 	assert.ErrorContains(t, err, "needs a marker in its sibling /closed/n-__once__")
+}
+
+func TestUpdateBlamesTheZnodeThatItMayNotWrite(t *testing.T) {
+	c := dialRenewing(t, client.Options{Servers: []string{embedded.Start(t)}})
+	acl, err := client.ParseACL("world:anyone:r,ip:192.0.2.1:cdrwa")
+	require.NoError(t, err)
+	_, err = c.Create(t.Context(), "/n", nil, client.CreateOptions{ACL: acl})
+	require.NoError(t, err)
+	err = recipes.Update(t.Context(), c, "/n", appendPlus)
+	require.ErrorIs(t, err, client.ErrNoAuth)
+	assert.NotContains(t, err.Error(), "marker")
+}
+
+// replyDropper closes its connection at the reply to one of the requests that name the markers.
+type replyDropper struct {
+	net.Conn
+	countdown *atomic.Int32
+	sent      atomic.Bool
+}
+
+func (d *replyDropper) Write(b []byte) (int, error) {
+	if bytes.Contains(b, []byte("__once__")) && d.countdown.Add(-1) == 0 {
+		d.sent.Store(true)
+	}
+	return d.Conn.Write(b)
+}
+
+func (d *replyDropper) Read(b []byte) (int, error) {
+	n, err := d.Conn.Read(b)
+	if d.sent.Load() {
+		_ = d.Close()
+		return 0, net.ErrClosed
+	}
+	return n, err
+}
+
+func TestUpdateWritesOnceWithMarkersOfItsOwnSession(t *testing.T) {
+	var countdown atomic.Int32
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := client.DefaultDialer(ctx, network, address)
+		return &replyDropper{Conn: conn, countdown: &countdown}, err
+	}
+	c := dialRenewing(t, client.Options{Servers: []string{embedded.Start(t)}, Dialer: dial, SessionTimeout: 40 * time.Second})
+	// The shared parent refuses, the session's is missing, and the client has no login. Then come the write and the marker's removal.
+	for lost := range int32(5) {
+		path := fmt.Sprint("/n", lost)
+		acl, err := client.ParseACL("ip:127.0.0.1:rw")
+		require.NoError(t, err)
+		_, err = c.Create(t.Context(), path, nil, client.CreateOptions{ACL: acl})
+		require.NoError(t, err)
+		require.NoError(t, c.EnsurePath(t.Context(), path+"-__once__"))
+		setPermissions(t, c, path+"-__once__", "r")
+
+		countdown.Store(lost + 1)
+		require.NoError(t, recipes.Update(t.Context(), c, path, appendPlus), path)
+		data, _, err := c.Get(t.Context(), path)
+		require.NoError(t, err)
+		assert.Equal(t, "+", string(data), path)
+		assert.Eventually(t, func() bool {
+			markers, err := c.Children(t.Context(), fmt.Sprintf("%s-%x-__once__", path, uint64(c.SessionID())))
+			return err == nil && len(markers) == 0
+		}, time.Minute, time.Millisecond, path)
+		assert.LessOrEqual(t, countdown.Load(), int32(0), "a reply was lost")
+	}
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -20,23 +21,27 @@ func (b *bucket) claim(ctx context.Context, name string) (isOurs bool, err error
 	if files, err := b.list(ctx, name+"/"); err != nil || len(files) > 0 { // not every backup has a claim
 		return false, err
 	}
-	key := b.prefix + path.Join(name, snapshotDir, claimFile)
+	key := path.Join(name, snapshotDir, claimFile)
+	token := []byte(rand.Text())
 	options := putOptions()
 	options.SetMatchETagExcept("*")
-	isOurs = true
-	err = b.retry(ctx, false, fmt.Sprintf("store %s in bucket %s", key, b.name), func(ctx context.Context) error {
-		_, err := b.client.PutObject(ctx, b.name, key, bytes.NewReader(markerContent), int64(len(markerContent)), options)
+	isTaken := false
+	err = b.retry(ctx, false, fmt.Sprintf("store %s in bucket %s", b.prefix+key, b.name), func(ctx context.Context) error {
+		_, err := b.client.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(token), int64(len(token)), options)
 		switch response, _ := errors.AsType[minio.ErrorResponse](err); {
-		// The claim may be this job's own, whose response was lost. Giving it up costs only a name.
 		case response.StatusCode == http.StatusPreconditionFailed, response.Code == "ConditionalRequestConflict":
-			isOurs = false
+			isTaken = true
 		case response.StatusCode != http.StatusNotImplemented:
 			return err
 		}
 		return nil
 	})
-	if errors.Is(err, ErrRefused) {
+	switch {
+	case errors.Is(err, ErrRefused):
 		return true, nil
+	case isTaken: // perhaps by this job, if a response was lost. A claim that cannot be read only costs a name.
+		stored, err := b.readPrefix(ctx, key, int64(len(token)))
+		return err == nil && bytes.Equal(stored, token), nil
 	}
-	return isOurs && err == nil, err
+	return err == nil, err
 }

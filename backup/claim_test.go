@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"net/http"
 	"path"
 	"sync"
@@ -47,6 +48,23 @@ func TestJobsOfOneSecondGetAFolderEach(t *testing.T) {
 	f, _ := openStore(t, quickRetries)
 	require.Len(t, mustList(t, f), jobs)
 	require.Empty(t, store.Replaced)
+}
+
+func TestClaimSurvivesALostResponse(t *testing.T) {
+	var hasLost atomic.Bool
+	storetest.Start(t).Fail(func(w http.ResponseWriter, r *http.Request) bool {
+		if isClaim(r) && !hasLost.Swap(true) {
+			conn, _, err := http.NewResponseController(w).Hijack()
+			if assert.NoError(t, err) {
+				context.AfterFunc(r.Context(), func() { _ = conn.Close() }) // once the store has the claim
+			}
+		}
+		return false
+	})
+	f, _ := openStore(t, quickRetries)
+	isOurs, err := f.bucket.claim(t.Context(), "2020-01-01T00-00-00Z")
+	require.NoError(t, err)
+	require.True(t, isOurs)
 }
 
 func TestStoreWithoutConditionalWrites(t *testing.T) {

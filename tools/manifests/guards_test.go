@@ -92,3 +92,36 @@ func TestChartStopsAnUpgradeFromAnOlderRelease(t *testing.T) {
 		require.NoError(t, upgrade(t, running(image), "", "", ""))
 	}
 }
+
+func TestChartKeepsItsProtections(t *testing.T) {
+	type values = map[string]any
+	const logins, rules, choose, both = `enforce_auth = ["sasl"]` + "\n", `["/"]`, "networkPolicy.enabled", "would replace accessRules"
+	for _, test := range []struct {
+		values  values
+		refusal string
+	}{
+		{values{}, ""},
+		{values{"settings": "enforce_auth = []\naccess_file = ''\n# " + logins}, ""},
+		{values{"settings": logins}, choose},
+		{values{"settings": "enforce_auth = [ # passwords\n  'sasl',\n]"}, choose},
+		{values{"settings": `access_file = "/etc/rules/access.toml"`}, choose},
+		{values{"settings": logins + "[server_tls]\nunified = true\n[x509]\nenabled = true"}, choose},
+		{values{"settings": logins + "[server_tls]\nsecret_file = 'secret'\nenabled = true"}, ""},
+		{values{"settings": logins, "tls": values{"secret": "tls"}}, ""},
+		{values{"settings": logins + "server_tls.unified = true", "tls": values{"secret": "tls"}}, choose},
+		{values{"settings": logins + "tls.unified = true", "tls": values{"secret": "tls"}}, ""},
+		{values{"accessRules": rules}, choose},
+		{values{"accessRules": rules, "networkPolicy": values{"enabled": false}}, ""},
+		{values{"accessRules": rules, "networkPolicy": values{"enabled": true}}, ""},
+		{values{"accessRules": rules, "networkPolicy": values{"enabled": true}, "settings": `access_file = ""`}, both},
+	} {
+		c := loadChart(t)
+		all, err := chartutil.ToRenderValues(c, test.values, common.ReleaseOptions{Name: "zabkeeper", Namespace: "default"}, nil)
+		require.NoError(t, err)
+		if _, err = engine.Render(c, all); test.refusal == "" {
+			require.NoError(t, err, "%+v", test)
+		} else {
+			require.ErrorContains(t, err, test.refusal, "%+v", test)
+		}
+	}
+}

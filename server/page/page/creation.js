@@ -45,7 +45,7 @@ function creationForm(path) {
     dropDraft(draftKey(path), form)
     if (form.isConnected) dialog.close()
   }
-  const typed = () => JSON.stringify([form.name.value, form.data.value, acl.entries()])
+  const typed = () => JSON.stringify([form.name.value, form.data.value, isEdited() && acl.entries()]) // the default may arrive late
   function send(entries) {
     const made = join(path, form.name.value)
     const data = form.data.value

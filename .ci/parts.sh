@@ -11,8 +11,8 @@ waiting_parts=(installing system migration compatibility clients clusters upgrad
 computing_parts=(lint simulator proof cost exports platforms)
 
 if $full; then
-  sensitive_parts+=(race) # beside the many servers of this tier, it would starve
-  waiting_parts=(playbooks "${waiting_parts[@]}" footprint mutants long site)
+  sensitive_parts=(playbooks "${sensitive_parts[@]}" race) # beside the many servers of this tier, these two would starve
+  waiting_parts+=(footprint mutants long site)
 else
   waiting_parts=(race "${waiting_parts[@]}")
 fi

@@ -26,7 +26,7 @@ download() {
   if includes lint; then tools+=(golangci-lint); fi
   if includes exports; then tools+=(apidiff); fi
   if includes installing playbooks; then tools+=(nfpm); fi
-  if includes faults race proof cost "${waiting_parts[@]}"; then ./systemtest/install.sh; fi
+  if includes playbooks faults race proof cost "${waiting_parts[@]}"; then ./systemtest/install.sh; fi
   make --no-print-directory -s "${tools[@]/#/bin/tools/}"
   [ "$chosen" = " ${all_parts[*]} " ] || return 0 # in a shorter run, tests fetch what they use
   if $full; then ./systemtest/download.sh full; else ./systemtest/download.sh quick; fi

@@ -127,8 +127,10 @@ func (c *connection) copy(ctx context.Context, q wire.CopyRequest) (wire.CopyRes
 		return res, err
 	}
 	c.server.Store(res.Server)
+	took := time.Since(began)
+	c.pieces.noteReply(took)
 	if isSized {
-		c.pieces.observe(q.Bytes, bytesIn(q.Part, res.Data), time.Since(began))
+		c.pieces.observe(q.Bytes, bytesIn(q.Part, res.Data), took)
 	}
 	return res, nil
 }

@@ -12,10 +12,12 @@ import (
 
 func TestPiecesFollowTheLink(t *testing.T) {
 	var p pieceSize
+	roundTrip := 100 * time.Millisecond
 	settleAt := func(bytesPerSecond int) int32 {
+		p.noteReply(roundTrip)
 		for range 6 {
 			asked := p.next()
-			p.observe(asked, int(asked), 100*time.Millisecond+time.Duration(asked)*time.Second/time.Duration(bytesPerSecond))
+			p.observe(asked, int(asked), roundTrip+time.Duration(asked)*time.Second/time.Duration(bytesPerSecond))
 		}
 		return p.next()
 	}
@@ -26,6 +28,10 @@ func TestPiecesFollowTheLink(t *testing.T) {
 
 	p.isOld.Store(true)
 	assert.EqualValues(t, wire.CopyBytesMax, settleAt(100e6))
+
+	p.isOld.Store(false)
+	roundTrip = time.Millisecond
+	assert.InEpsilon(t, 0.9e6, settleAt(100e6), 0.05)
 }
 
 func TestCompressedLogCountsInFull(t *testing.T) {

@@ -5,7 +5,7 @@
 sensitive_parts=(test faults)
 
 # These parts mostly wait for real processes. The longest come first, so that none runs alone at the end.
-waiting_parts=(installing system migration compatibility clients clusters upgrades)
+waiting_parts=(interfaces system installing migration compatibility clients clusters upgrades)
 
 # These parts only compute, so they run at the lowest priority.
 computing_parts=(lint simulator proof cost exports platforms)
@@ -18,7 +18,8 @@ else
 fi
 
 # system_packages are those that have a part. Part 'system' runs all others, so a new package cannot be forgotten.
-system_packages='migration|installing|compatibility|clients|upgrades|faults|elections|leaks|members|operating|recipes|footprint'
+system_packages='migration|installing|compatibility|clients|upgrades|faults|elections|leaks|members|operating|recipes|recovery|footprint'
+system_packages+='|launcher|subtrees|terminal|tour|webpage'
 
 # The README's test command. Root could hide a fault, so root runs it as nobody, in a copy of the checkout and with that user's own caches.
 part_test() {
@@ -68,7 +69,8 @@ race_packages() {
   local folder sequential='node/sim|zab|internal/layout'
   local candidates=(
     election wire zab/{quorum,record} migration/standin internal/{security/access,sidecar/{conntrack,steering}}
-    node/{clients,engine,replica,internal/*,clients/internal/*}
+    node/{clients,engine,replica,internal/*,clients/internal/*} storage/zkfiles
+    config config/internal/shellscript backup/copies balancer/internal/routes examples/broadcast migration/internal/census
   )
   # These come back as soon as they or their tests start a goroutine, or use unsafe pointers, which the detector also checks.
   for folder in "${candidates[@]}"; do
@@ -187,9 +189,12 @@ part_clients() {
 
 # The real clusters, of which 'make test' has only a few. The README's lines run again, because root can also try them without /proc.
 part_clusters() {
-  system_test systemtest/{operating,recipes,members}
+  system_test systemtest/{operating,recipes,members,recovery}
   if $full; then ./test_scripts/ordered_test.sh; fi
 }
+
+# What people type and see: the launcher, the commands for subtrees, the terminal, the tour and the web page.
+part_interfaces() { system_test systemtest/{launcher,subtrees,terminal,tour,webpage}; }
 
 part_system() {
   local folders

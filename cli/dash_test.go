@@ -11,11 +11,13 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 const dashRefusal = "write ./-"
 
 func TestEveryFlagRefusesADash(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	takesDash := map[string]string{
 		"create --file": "a stream", "put --file": "a stream", "set --file": "a stream",
 		"find --data": "text", "ls --after": "a name", "ls --prefix": "a name",

@@ -20,6 +20,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
 	"github.com/zabkeeper/zabkeeper/cli/internal/shell"
 	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 func allCommands(c *cobra.Command) []*cobra.Command {
@@ -107,6 +108,7 @@ func TestFlagsThatCannotChangeTheOutcomeAreNotRefused(t *testing.T) {
 }
 
 func TestReplayWarnsOfSeveralModes(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	_, _, stderr := run("", "simulate", "--seed", "1", "--seconds", "0.1", "--mode", "safety,oracle")
 	require.Contains(t, stderr, "warning: --mode takes one value with --seed")
 }
@@ -142,6 +144,7 @@ func TestExportNamesItsImport(t *testing.T) {
 var ownCommand = regexp.MustCompile("(?:zabkeeper|\\$program\"|\\$adviser\") +([^\n`|;&<>#)]*)")
 
 func TestOurOwnCommandLinesDropNoFlag(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	var dropped []string
 	checked := 0
 	check := func(file string, entry fs.DirEntry, err error) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/flagcheck"
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 // These tests take the commands and flags from the command tree, so they cover new ones too. Package shell does the same
@@ -78,6 +79,7 @@ var mayBeEmpty = map[string]string{
 }
 
 func TestEveryEmptyFlagIsRefused(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	forEachFlag(func(command []string, f *pflag.Flag) {
 		name := strings.Join(command, " ") + " --" + f.Name
 		switch err := refusalOfWrite(command, "--"+f.Name+"="); {
@@ -92,6 +94,7 @@ func TestEveryEmptyFlagIsRefused(t *testing.T) {
 }
 
 func TestEveryRepeatedFlagIsRefused(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	values := map[string][2]string{
 		"bool":     {"true", "false"},
 		"boolfunc": {"true", "false"},
@@ -124,6 +127,7 @@ func TestEveryRepeatedFlagIsRefused(t *testing.T) {
 }
 
 func TestEveryEmptyArgumentIsRefused(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	for _, c := range leafCommands() {
 		command := slices.Clip(strings.Fields(nameOf(c)))
 		if ownArguments(c) != "" || isLenient(command, "") {
@@ -136,6 +140,7 @@ func TestEveryEmptyArgumentIsRefused(t *testing.T) {
 }
 
 func TestEveryEmptyPartOfAClusterIsRefused(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	find := func(address string, words ...string) error {
 		_, err := parseOnly(words, func(env *cluster.Environment, c *cobra.Command, args []string) error {
 			if err := checkLine(env, c, args, words); err != nil {

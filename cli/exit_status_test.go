@@ -14,6 +14,7 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/embedded"
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 type fullDisk struct{}
@@ -37,6 +38,7 @@ func TestLostOutputIsAFailure(t *testing.T) {
 
 // TestMistypedArgumentsAreRefused gives each command an unknown flag, and each one without arguments an argument.
 func TestMistypedArgumentsAreRefused(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	var try func(c *cobra.Command)
 	try = func(c *cobra.Command) {
 		mistakes := []string{"--mistyped"}

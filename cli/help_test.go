@@ -12,9 +12,11 @@ import (
 
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/reflow"
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 func TestHelpFitsATerminal(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	var check func(c *cobra.Command)
 	check = func(c *cobra.Command) {
 		status, text, _ := run("", append([]string{"help"}, strings.Fields(c.CommandPath())[1:]...)...)
@@ -78,6 +80,7 @@ func TestHelpAllAndCompletionHaveEveryCommand(t *testing.T) {
 }
 
 func TestHelpBeginsWithTheUsualFormAndAnExample(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	var check func(parent *cobra.Command)
 	check = func(parent *cobra.Command) {
 		for _, c := range documented(parent) {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 // commandInText matches a command within a sentence or a table.
@@ -33,6 +35,7 @@ func TestFirstPagesCanBePastedIntoZsh(t *testing.T) {
 // TestPagesMentionCommandsThatExist checks commands and flags in the pages' sentences. systemtest/installing runs those in
 // blocks.
 func TestPagesMentionCommandsThatExist(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	var pages []string
 	for _, pattern := range []string{"../docs/*.md", "../docs/*/*.md"} {
 		found, err := filepath.Glob(pattern)

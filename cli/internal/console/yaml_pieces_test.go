@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 )
 
 func randomValue(random *rand.Rand, depth int) any {
@@ -32,6 +34,7 @@ func randomValue(random *rand.Rand, depth int) any {
 
 // TestYAMLInPieces: a large value looks as if the encoder had got all of it.
 func TestYAMLInPieces(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	for seed := range uint64(200) {
 		text, err := json.Marshal(randomValue(rand.New(rand.NewPCG(seed, 0)), 4))
 		require.NoError(t, err)

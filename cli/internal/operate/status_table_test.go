@@ -15,6 +15,7 @@ import (
 	"github.com/zabkeeper/zabkeeper/cli/internal/cluster"
 	"github.com/zabkeeper/zabkeeper/cli/internal/console"
 	"github.com/zabkeeper/zabkeeper/internal/diagnostics/diagnosis"
+	"github.com/zabkeeper/zabkeeper/internal/longtests"
 	"github.com/zabkeeper/zabkeeper/internal/protocol/role"
 	"github.com/zabkeeper/zabkeeper/wire"
 )
@@ -92,6 +93,7 @@ func TestLinesInAPipeHaveDates(t *testing.T) {
 }
 
 func TestWatchFitsEveryScreen(t *testing.T) {
+	longtests.SkipUnderRace(t)
 	w := &statusWatch{servers: busyPair("n"), changes: slices.Repeat([]string{strings.Repeat("change ", 30)}, changesShown)}
 	w.servers[0].Self.Why = strings.Repeat("reason ", 20)
 	for _, e := range diagnosis.Catalogue {

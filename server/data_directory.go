@@ -43,7 +43,7 @@ func (p *process) prepareDataDir(ctx context.Context, o *node.Options, ports *po
 	if err == nil {
 		err = directoriesOf(c).NoteFounding()
 	}
-	o.AwaitsCallers = p.waitsForPeersBeforeBootstrap()
+	o.AwaitsCallers = p.WaitsForPeersBeforeBootstrap()
 	o.BeforeServing = func() error { return datadirs.StampNewStart(c.Data) }
 	return lock, err
 }

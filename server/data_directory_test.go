@@ -131,7 +131,7 @@ func TestServerThatWasLeftWithoutDataAwaitsCallers(t *testing.T) {
 	t.Chdir(t.TempDir())
 	p, err := Resolve(Flags{Data: "data"})
 	require.NoError(t, err)
-	require.False(t, p.waitsForPeersBeforeBootstrap(), "the very first start serves at once")
+	require.False(t, p.WaitsForPeersBeforeBootstrap(), "the very first start serves at once")
 
 	o := p.baseNodeOptions(zerolog.Nop())
 	options := o.DiskOptions()
@@ -139,12 +139,12 @@ func TestServerThatWasLeftWithoutDataAwaitsCallers(t *testing.T) {
 	d, _, _, _, err := disk.Open(options)
 	require.NoError(t, err)
 	require.NoError(t, d.Close(true))
-	require.True(t, p.waitsForPeersBeforeBootstrap())
+	require.True(t, p.WaitsForPeersBeforeBootstrap())
 
 	n, _ := openGuarded(t, Flags{Data: "data"})
 	require.Eventually(t, n.ServesReadWrite, time.Minute, time.Millisecond)
 	require.NoError(t, n.Close())
-	require.False(t, p.waitsForPeersBeforeBootstrap())
+	require.False(t, p.WaitsForPeersBeforeBootstrap())
 }
 
 func TestLoneServerAwaitsCallersIfOthersCanReachIt(t *testing.T) {
@@ -152,9 +152,9 @@ func TestLoneServerAwaitsCallersIfOthersCanReachIt(t *testing.T) {
 	for address, waits := range map[string]bool{"localhost:2181": false, "[::1]:2181": false, ":2181": true, "192.0.2.1:2181": true} {
 		p, err := Resolve(Flags{Data: "data", ClientAddress: address})
 		require.NoError(t, err)
-		require.Equal(t, waits, p.waitsForPeersBeforeBootstrap(), address)
+		require.Equal(t, waits, p.WaitsForPeersBeforeBootstrap(), address)
 	}
-	require.True(t, resolveZooCfg(t, "dataDir=data\n").waitsForPeersBeforeBootstrap())
+	require.True(t, resolveZooCfg(t, "dataDir=data\n").WaitsForPeersBeforeBootstrap())
 }
 
 func TestRelativeDataBesideTheSettings(t *testing.T) {

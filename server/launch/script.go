@@ -139,6 +139,9 @@ const (
 // startupFailureTimeout returns how long a server may need to fail. A ZooKeeper that systemd runs has no PID file, so only its
 // port shows it.
 func startupFailureTimeout(ctx context.Context, plan *server.Plan) time.Duration {
+	if plan.WaitsForPeersBeforeBootstrap() { // for a second, in which it serves nobody, and a member's call may end it
+		return startupWait + time.Second
+	}
 	_, zooKeepers, _ := server.DetectDataKinds(plan.Config.Data) // the server reports an error
 	if !zooKeepers {
 		return startupWait

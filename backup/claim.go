@@ -25,12 +25,12 @@ func (b *bucket) claim(ctx context.Context, name string) (isOurs bool, err error
 	token := []byte(rand.Text())
 	options := putOptions()
 	options.SetMatchETagExcept("*")
-	isTaken := false
+	isTaken, isRaced := false, false // after a race, the other write may still be under way
 	err = b.retry(ctx, false, fmt.Sprintf("store %s in bucket %s", b.prefix+key, b.name), func(ctx context.Context) error {
 		_, err := b.client.PutObject(ctx, b.name, b.prefix+key, bytes.NewReader(token), int64(len(token)), options)
 		switch response, _ := errors.AsType[minio.ErrorResponse](err); {
 		case response.StatusCode == http.StatusPreconditionFailed, response.Code == "ConditionalRequestConflict":
-			isTaken = true
+			isTaken, isRaced = true, response.StatusCode != http.StatusPreconditionFailed
 		case response.StatusCode != http.StatusNotImplemented:
 			return err
 		}
@@ -41,7 +41,15 @@ func (b *bucket) claim(ctx context.Context, name string) (isOurs bool, err error
 		return true, nil
 	case isTaken: // perhaps by this job, if a response was lost. A claim that cannot be read only costs a name.
 		stored, err := b.readPrefix(ctx, key, int64(len(token)))
-		return err == nil && bytes.Equal(stored, token), nil
+		if err == nil || isRaced {
+			return bytes.Equal(stored, token), nil
+		}
+		files, err := b.list(ctx, name+"/")
+		if err == nil && len(files) == 0 { // every later name would seem taken too
+			err = fmt.Errorf("bucket %s says that %s exists, but does not list it; "+
+				"the store, or a proxy before it, seems to fail every conditional write (If-None-Match)", b.name, b.prefix+key)
+		}
+		return false, err
 	}
 	return err == nil, err
 }

@@ -108,3 +108,34 @@ func TestOnlyAnOldUnusedClaimIsDeleted(t *testing.T) {
 	require.NotContains(t, store.Objects, old)
 	require.Contains(t, store.Objects, recent)
 }
+
+func TestStoreThatFailsEveryConditionalWriteIsRefused(t *testing.T) {
+	storetest.Start(t).Fail(func(w http.ResponseWriter, r *http.Request) bool {
+		return isClaim(r) && storetest.Error(http.StatusPreconditionFailed, "PreconditionFailed")(w, r)
+	})
+	f, _ := openStore(t, quickRetries)
+	h := &history{start: time.Now().Truncate(time.Second)}
+	h.create()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	_, err := f.Add(ctx, h.state(1))
+	require.ErrorContains(t, err, "If-None-Match")
+}
+
+func TestClaimThatCannotBeReadOnlyCostsAName(t *testing.T) {
+	const name = "2020-01-01T00-00-00Z"
+	store := storetest.Start(t)
+	rival, _ := openStore(t, quickRetries)
+	var hasRaced atomic.Bool
+	store.Fail(func(w http.ResponseWriter, r *http.Request) bool {
+		if isClaim(r) && !hasRaced.Swap(true) {
+			_, err := rival.bucket.claim(r.Context(), name)
+			assert.NoError(t, err)
+		}
+		return r.Method == http.MethodGet && path.Base(r.URL.Path) == claimFile && storetest.Error(http.StatusForbidden, "AccessDenied")(w, r)
+	})
+	f, _ := openStore(t, quickRetries)
+	isOurs, err := f.bucket.claim(t.Context(), name)
+	require.NoError(t, err)
+	require.False(t, isOurs)
+}

@@ -164,7 +164,7 @@ func (u *undoer) run(ctx context.Context, target *cluster.Cluster) (err error) {
 	if err != nil {
 		return fmt.Errorf("nothing was undone: %w%s", err, u.advise(err, i))
 	}
-	if plan.writes == 0 {
+	if plan.writes == 0 || len(u.list.Changes) == 0 { // without a change, there is nothing to take back
 		return u.reportNoWrites(i, isChosen, plan)
 	}
 	line := u.lineFor(i)

@@ -51,8 +51,8 @@ If the data directory has ZooKeeper's data, also rehearse the replacement in a s
 directory, and say which clients the server would reject while a ZooKeeper leads.
 
 Before an upgrade, run the new program's check with the server's files and flags; it takes
-those of 'serve'. It names each setting whose meaning changes, and fails while the old
-program still runs, if a restart would refuse clients, writes or backups.
+those of 'serve'. Read its warnings too: they name the settings that may need an upgrade
+step, and leave the exit status at 0.
 
 With --staged, check new files before you install them. A file in that folder takes the
 place of the one with the same name in the folder of --config, --zoocfg or --nodes.

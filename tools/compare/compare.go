@@ -21,7 +21,7 @@ func compare(ctx context.Context, p plan, out io.Writer, save func(report) error
 		return err
 	}
 	defer func() { err = errors.Join(err, lab.close()) }()
-	result := &report{}
+	result := &report{Rounds: p.rounds, Seconds: p.duration.Seconds()}
 	if result.Machine, err = describe(ctx, &p, lab.dir); err != nil {
 		return err
 	}
@@ -101,8 +101,7 @@ func (l *lab) takeOne(ctx context.Context, m *measure, peer string, round int, f
 	l.otherCPUShares = nil
 	begin := time.Now().UTC().Format(time.RFC3339)
 	add := func(v values, err error) {
-		entry := run{Measure: m.id, Peer: peer, Round: round, At: begin, Version: result.Machine.Version, Commit: result.Machine.Commit,
-			Seconds: l.plan.duration.Seconds(), Others: slices.Max(append(l.otherCPUShares, 0)), Values: v}
+		entry := run{Measure: m.id, Peer: peer, Round: round, At: begin, Others: slices.Max(append(l.otherCPUShares, 0)), Values: v}
 		if err != nil {
 			entry.Error = err.Error()
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -163,13 +162,4 @@ func TestOnlyWritesDuringTheSnapshotCount(t *testing.T) {
 	if got, err := snapshotValues(writes, at(1000), at(1500)); err == nil {
 		t.Errorf("got %v from too few writes", got)
 	}
-}
-
-func TestResultsOfAnotherZooKeeperAreNotKept(t *testing.T) {
-	out := t.TempDir()
-	require.NoError(t, os.Mkdir(filepath.Join(out, "benchmarks"), 0o700))
-	earlier := report{Machine: machine{Versions: map[string]string{zooKeeper: "3.4.0"}}}
-	require.NoError(t, earlier.write(filepath.Join(out, "benchmarks", "latest.json")))
-	err := runMain(t.Context(), []string{"--keep", "--only", "set", "--out", out}, io.Discard)
-	require.ErrorContains(t, err, "results of ZooKeeper 3.4.0")
 }

@@ -35,11 +35,6 @@ type machine struct {
 	Versions map[string]string `json:"versions"`
 }
 
-// comparableWith reports whether figures from the two machines can be compared.
-func (m *machine) comparableWith(o *machine) bool {
-	return m.CPU == o.CPU && m.Cores == o.Cores && m.Kernel == o.Kernel && m.Disk == o.Disk
-}
-
 // describe describes this machine as far as possible.
 func describe(ctx context.Context, p *plan, data string) (machine, error) {
 	m := machine{Date: time.Now().UTC().Format(time.DateOnly), Cores: runtime.NumCPU(),

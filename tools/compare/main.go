@@ -29,7 +29,6 @@ type plan struct {
 	warm     time.Duration
 	scale    float64 // a factor for the number of clients in crowds, and for the tree of start-alone
 	page     bool    // measure nothing
-	keep     bool    // keep results from another machine
 	out      string
 	data     string // directory for the servers' data; empty for the system's temporary directory
 }
@@ -61,29 +60,15 @@ func runMain(ctx context.Context, args []string, out io.Writer) error {
 	if _, err := toml.DecodeFile(filepath.Join(plan.root, "docs", "reference", "benchmarks", "notes.toml"), &notes); err != nil {
 		return err
 	}
-	earlier, err := readReport(filepath.Join(plan.out, "benchmarks", "latest.json"))
-	if err != nil {
-		return err
-	}
 	if plan.page {
-		return publish(plan.out, earlier, notes)
-	}
-	// The page names one release of ZooKeeper for all rows.
-	if version := earlier.Machine.Versions[zooKeeper]; version != "" && version != zooKeeperVersion {
-		if plan.keep {
-			return fmt.Errorf("--keep: the page has results of ZooKeeper %s, not of %s; measure the whole page, or use --out", version, zooKeeperVersion)
+		results, err := readReport(filepath.Join(plan.out, "benchmarks", "latest.json"))
+		if err != nil {
+			return err
 		}
-		earlier = new(report)
+		return publish(plan.out, results, notes)
 	}
-	// Write the results as they come in, so that hours of measuring survive if the run is aborted. The run can then be
-	// continued with --only.
-	return compare(ctx, plan, out, func(r report) error {
-		if plan.keep {
-			earlier.moveTo(&r.Machine)
-		}
-		r.mergeEarlier(earlier)
-		return publish(plan.out, &r, notes)
-	})
+	// Write the results as they come in, so that hours of measuring survive if the run is aborted.
+	return compare(ctx, plan, out, func(r report) error { return publish(plan.out, &r, notes) })
 }
 
 func parse(ctx context.Context, args []string, out io.Writer) (plan, error) {
@@ -95,13 +80,12 @@ func parse(ctx context.Context, args []string, out io.Writer) (plan, error) {
 	flags.StringVar(&only, "only", "", "measures or rows, separated by commas: programs, "+strings.Join(measureIDs(),
 		", ")+" (default all)")
 	flags.StringVar(&peers, "peers", strings.Join(peerNames, ","), "servers to measure")
-	flags.IntVar(&p.rounds, "rounds", 5, "number of rounds")
-	flags.Float64Var(&seconds, "seconds", 5, "seconds of load for each measurement")
+	flags.IntVar(&p.rounds, "rounds", 3, "number of rounds")
+	flags.Float64Var(&seconds, "seconds", 2, "seconds of load for each measurement")
 	flags.DurationVar(&p.warm, "warm", jvmWarmup, "load on ZooKeeper before the first measurement; the others get a tenth")
-	flags.Float64Var(&p.scale, "scale", 1, "factor for the size of crowds, floods and the starts of one server; needs --out")
+	flags.Float64Var(&p.scale, "scale", 1, "factor for the size of crowds, floods and the starts of one server")
 	flags.StringVar(&p.program, "program", "", "the zabkeeper to measure (default: build the repository's)")
 	flags.BoolVar(&p.page, "page", false, "measure nothing, and write the page again from latest.json and notes.toml")
-	flags.BoolVar(&p.keep, "keep", false, "keep other measures' results from another machine, which the page then names")
 	flags.StringVar(&p.out, "out", "", "directory for benchmarks.md and benchmarks/ (default: docs/reference of the repository)")
 	flags.StringVar(&p.data, "data", "", "directory for the servers' data (default: the system's temporary directory)")
 	if err := flags.Parse(args); err != nil {
@@ -121,8 +105,11 @@ func parse(ctx context.Context, args []string, out io.Writer) (plan, error) {
 		return p, errors.New("at least one peer, one round and half a second of load are required; the warm-up must " +
 			"not be negative, and only flags are allowed")
 	}
-	if p.scale <= 0 || p.scale != 1 && p.out == "" {
-		return p, errors.New("--scale must be positive, and needs --out, because the manual's table names the usual sizes")
+	if p.scale <= 0 {
+		return p, errors.New("--scale must be positive")
+	}
+	if isWhole := p.scale == 1 && len(p.only) == 0 && slices.Equal(p.peers, peerNames); !isWhole && p.out == "" {
+		return p, errors.New("a run with --only, --peers or --scale needs --out, because the manual's page comes from one whole run")
 	}
 	if p.program != "" {
 		program, err := findProgram(p.program)

@@ -16,8 +16,8 @@ import (
 func markdown(p *report, notes map[string]string) string {
 	var b strings.Builder
 	b.WriteString(headline(p))
-	b.WriteString("\nA cell below has the median of the runs, and under it the lowest and the highest. " +
-		"See also [how they were measured](#how-the-figures-were-measured).\n")
+	b.WriteString("\nA cell below has the median of the rounds, and under it the lowest and the highest. " +
+		"[The data file](benchmarks/latest.json) has more rows.\n")
 	for _, s := range sections {
 		writeSection(&b, &s, p)
 	}
@@ -29,10 +29,10 @@ func markdown(p *report, notes map[string]string) string {
 
 // writeSection writes a chart and a table with the rows and columns that have figures.
 func writeSection(b *strings.Builder, s *section, results *report) {
-	table := [][]string{slices.Concat([]string{""}, peerNames, []string{"to ZooKeeper", "to floor", "runs"})}
+	table := [][]string{slices.Concat([]string{""}, peerNames, []string{"to ZooKeeper", "to floor"})}
 	for _, r := range s.rows {
 		if sum, ok := results.row(r.id); ok {
-			table = append(table, cells(&r, sum, results))
+			table = append(table, cells(&r, sum))
 		}
 	}
 	if len(table) == 1 {
@@ -41,9 +41,6 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	fmt.Fprintf(b, "\n## %s\n\n", s.title)
 	if _, ok := chart(s, results); ok {
 		fmt.Fprintf(b, "![%s](benchmarks/%s.svg)\n\n", s.title, s.chart)
-	}
-	if runs := takeCommonRuns(table[1:]); runs != "" && runs != usualRuns(results) {
-		fmt.Fprintf(b, "Runs: %s.\n\n", runs)
 	}
 	lines := make([]string, len(table)+1)
 	for column, head := range table[0] {
@@ -59,57 +56,12 @@ func writeSection(b *strings.Builder, s *section, results *report) {
 	b.WriteString(strings.Join(lines, "|\n") + "|\n")
 }
 
-// takeCommonRuns empties the last column if it is the same in all rows, and returns what it said.
-func takeCommonRuns(table [][]string) string {
-	last := len(table[0]) - 1
-	runs := table[0][last]
-	if slices.ContainsFunc(table, func(row []string) bool { return row[last] != runs }) {
-		return ""
-	}
-	for _, row := range table {
-		row[last] = ""
-	}
-	return runs
-}
-
-// runsOf says how many runs a row has, and whether they are from another machine. It names their commit if the page
-// has several.
-func runsOf(s *summary, results *report) string {
-	text := strconv.Itoa(s.Runs)
-	if len(commits(results)) > 1 {
-		text += fmt.Sprintf(" of commit `%s`", s.Commit)
-	}
-	if s.Machine != "" {
-		text += " on an earlier machine"
-	}
-	return text
-}
-
-// usualRuns returns the description of the runs (see runsOf) that most rows share. The page states it once. A table
-// with other runs names them in every row, because a blank cell would read as "the same as above".
-func usualRuns(results *report) string {
-	return mostCommon(results.Rows, func(s *summary) string { return runsOf(s, results) })
-}
-
-// mostCommon returns the value of a property that most rows have.
-func mostCommon(rows []summary, property func(*summary) string) (usual string) {
-	counts := map[string]int{}
-	for i := range rows {
-		value := property(&rows[i])
-		counts[value]++
-		if counts[value] > counts[usual] {
-			usual = value
-		}
-	}
-	return usual
-}
-
-func cells(r *tableRow, s *summary, results *report) []string {
+func cells(r *tableRow, s *summary) []string {
 	list := []string{r.title}
 	for _, peer := range peerNames {
 		list = append(list, figureCell(r, s, peer))
 	}
-	return append(list, ratioCell(r, s, zooKeeper), ratioCell(r, s, floor), runsOf(s, results))
+	return append(list, ratioCell(r, s, zooKeeper), ratioCell(r, s, floor))
 }
 
 func figureCell(r *tableRow, s *summary, peer string) string {
@@ -169,8 +121,9 @@ func formatNumber(v float64, digits int) string {
 func writeConditions(b *strings.Builder, results *report) {
 	m := &results.Machine
 	b.WriteString("\n## How the figures were measured\n\n")
-	fmt.Fprintf(b, "Measured by `make bench-compare` on %s, at most %d open files for a process.\n", m.String(), m.Files)
-	fmt.Fprintf(b, "Versions: zabkeeper built with %s", m.Versions["go"])
+	fmt.Fprintf(b, "All come from one run of `make bench-compare` on %s, on %s.\n", m.Date, m.String())
+	fmt.Fprintf(b, "Other processes used at most %.0f %% of the machine.\n", 100*results.mostOfOthers())
+	fmt.Fprintf(b, "Versions: zabkeeper %s at commit `%s`, built with %s", m.Version, m.Commit, m.Versions["go"])
 	if v := m.Versions[zooKeeper]; v != "" {
 		fmt.Fprintf(b, "; ZooKeeper %s on %s", v,
 			strings.ReplaceAll(m.Versions["java"], `"`, ""))
@@ -180,10 +133,7 @@ func writeConditions(b *strings.Builder, results *report) {
 		b.WriteString("`floor` is a program that only orders writes, syncs them on three members, and answers: what no " +
 			"replicated server can avoid.\n")
 	}
-	fmt.Fprintf(b, methodText, 100*margin, usualRuns(results))
-	for _, commit := range commits(results) {
-		writeCommit(b, commit, results.Runs)
-	}
+	fmt.Fprintf(b, methodText, 100*margin)
 }
 
 const methodText = `
@@ -191,69 +141,34 @@ Three servers of each kind and the load generator share the machine. zabkeeper a
 on connections. Values have 100 bytes unless a row says otherwise. Memory is that of the server that uses the most.
 
 A ratio is zabkeeper's median divided by the other one, as the table shows them. More is better for rates, and less is better for time
-and memory. **Level** means that the runs do not tell the two apart: their ranges overlap, or their medians differ by at most %.0f %%.
-
-Unless a row says otherwise, its number of runs is %s.
-These builds were measured:
-
+and memory. **Level** means that the rounds do not tell the two apart: their ranges overlap, or their medians differ by at most %.0f %%.
 `
 
-// writeCommit says when and how a commit was measured.
-func writeCommit(b *strings.Builder, commit string, runs []run) {
-	var version, earlierMachine, caveat string
-	day, seconds, others := "", 0.0, -1.0
-	for _, entry := range runs {
-		if entry.Commit != commit {
-			continue
-		}
-		version, earlierMachine = entry.Version, cmp.Or(earlierMachine, entry.Machine)
-		caveat = cmp.Or(caveat, entry.Caveat)
-		day, seconds = max(day, entry.At), max(seconds, entry.Seconds)
-		// The share of the CPUs that other processes used is taken only from measures with a setup. Some of the
-		// remaining measures kill servers, whose CPU time is then unknown. Measures that do not use 'zabkeeper bench'
-		// do not record this share at all.
-		if m, _ := measureOf(entry.Measure); m.setup != nil && entry.Others > 0 {
-			others = max(others, entry.Others)
-		}
-	}
-	day, _, _ = strings.Cut(day, "T")
-	fmt.Fprintf(b, "- %s at commit `%s`: %s, loads of up to %g s.", version, commit, day, seconds)
-	if others >= 0 {
-		fmt.Fprintf(b, " Other processes used at most %.0f %% of the machine.", 100*others)
-	}
-	if caveat != "" {
-		fmt.Fprintf(b, " **%s**", caveat)
-	}
-	if earlierMachine != "" {
-		fmt.Fprintf(b, " The earlier machine: %s.", earlierMachine)
-	}
-	b.WriteString("\n")
-}
-
-func commits(p *report) []string {
-	var list []string
+// mostOfOthers returns the highest share of the machine that other processes used. Only measures with a setup count, because
+// some of the others kill servers, whose CPU time is then unknown.
+func (p *report) mostOfOthers() (share float64) {
 	for _, entry := range p.Runs {
-		list = append(list, entry.Commit)
+		if m, _ := measureOf(entry.Measure); m.setup != nil {
+			share = max(share, entry.Others)
+		}
 	}
-	slices.Sort(list)
-	return slices.Compact(list)
+	return share
 }
 
 // writeNotes explains figures. It lists every row in which zabkeeper is behind another server, even if the reason
-// is unknown. The peer floor does not count as a server.
+// is unknown, or if no table shows the row. The peer floor does not count as a server.
 func writeNotes(b *strings.Builder, p *report, notes map[string]string) {
 	var lines []string
-	for _, r := range rows() {
+	for _, r := range rows {
 		s, ok := p.row(r.id)
 		if !ok {
 			continue
 		}
-		text := notes[r.id]
 		if peer := betterPeer(&r, s); peer != "" {
-			text = fmt.Sprintf("zabkeeper is behind %s. %s", peerTitle(peer), cmp.Or(text, "The reason is not known yet."))
-		}
-		if text != "" {
-			lines = append(lines, fmt.Sprintf("- **%s**: %s\n", r.title, text))
+			reason := cmp.Or(notes[r.id], "The reason is not known yet.")
+			lines = append(lines, fmt.Sprintf("- **%s**: zabkeeper is behind %s. %s\n", r.title, peerTitle(peer), reason))
+		} else if notes[r.id] != "" && r.isOnThePage() {
+			lines = append(lines, fmt.Sprintf("- **%s**: %s\n", r.title, notes[r.id]))
 		}
 	}
 	if len(lines) > 0 {

@@ -42,9 +42,9 @@ func programMeasures() (list []measure) {
 	return list
 }
 
-func programRows(suffix string) (list []tableRow) {
+func programRows(idSuffix, titleSuffix string) (list []tableRow) {
 	for _, p := range programs {
-		list = append(list, tableRow{id: p.id + suffix, measure: p.id, title: p.title, unit: "s", digits: 2, lowerIsBetter: true})
+		list = append(list, tableRow{id: p.id + idSuffix, measure: p.id, title: p.title + titleSuffix, unit: "s", digits: 2, lowerIsBetter: true})
 	}
 	return list
 }

@@ -120,8 +120,8 @@ func selectMeasures(ids []string) ([]measure, error) {
 			}
 			continue
 		}
-		if i := slices.IndexFunc(rows(), func(r tableRow) bool { return r.id == id }); i >= 0 {
-			id = rows()[i].measure
+		if r, isRow := rowNamed(id); isRow {
+			id = r.measure
 		}
 		if _, known := measureOf(id); !known {
 			return nil, fmt.Errorf("unknown measure or row %q, use some of %s", id, strings.Join(measureIDs(), ", "))

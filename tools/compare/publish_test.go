@@ -42,14 +42,14 @@ func TestHandWrittenTextIsKept(t *testing.T) {
 func TestMarkdown(t *testing.T) {
 	text := markdown(sample(), map[string]string{"set-p99": "Batches wait for the sync."})
 	for _, want := range []string{
-		"|  | zabkeeper | ZooKeeper | to ZooKeeper | runs |\n|---|---|---|---|---|\n",
-		"| set 50x10 | 200,000/s<br>(100,000–300,000) | 20,000/s<br>(10,000–30,000) | 10x | 3 |\n",
+		"|  | zabkeeper | ZooKeeper | to ZooKeeper |\n|---|---|---|---|\n",
+		"| set 50x10 | 200,000/s<br>(100,000–300,000) | 20,000/s<br>(10,000–30,000) | 10x |\n",
 		"| set 50x10, p99 | 10.0 ms | 8.0 ms | 1.2x |\n",
-		"| get 50x10 | 1,000,000/s | failed |  | 1 |\n",
+		"| get 50x10 | 1,000,000/s | failed |  |\n",
 		"- **set 50x10, p99**: zabkeeper is behind ZooKeeper. Batches wait for the sync.\n",
 		"- ZooKeeper, get, round 1: `it | 'broke' quite`\n",
-		"number of runs is 3.",
-		"on 2 cores of a <CPU>", "on version 17", "- 1.2.3 at commit `abc`: 2026-01-02, loads of up to 5 s.\n",
+		"median of 3 rounds, with loads of 5 s",
+		"on 2 cores of a <CPU>", "on version 17", "on 2026-01-02", "1.2.3 at commit `abc`",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
@@ -57,6 +57,16 @@ func TestMarkdown(t *testing.T) {
 	}
 	if text := markdown(sample(), nil); !strings.Contains(text, "is behind ZooKeeper. The reason is not known yet.") {
 		t.Errorf("a row without a note is missing:\n%s", text)
+	}
+}
+
+func TestRowWithoutATableIsNamedOnlyIfBehind(t *testing.T) {
+	for ours, isNamed := range map[float64]bool{1: true, 3: false} {
+		results := &report{Runs: []run{{Measure: "create", Peer: zabkeeper, Values: values{"create": ours}},
+			{Measure: "create", Peer: zooKeeper, Values: values{"create": 2}}}}
+		results.summarize()
+		text := markdown(results, map[string]string{"create": "A note."})
+		require.Equal(t, isNamed, strings.Contains(text, "create 200x10"), text)
 	}
 }
 
@@ -92,7 +102,7 @@ func TestChartScales(t *testing.T) {
 	p := &report{Rows: []summary{{Row: "cpu-10000", Medians: map[string]float64{zabkeeper: 5}},
 		{Row: "cpu-1000000", Medians: map[string]float64{zabkeeper: 10}},
 		{Row: "start-10000", Medians: map[string]float64{zabkeeper: 70}}}}
-	s := &sections[slices.IndexFunc(sections, func(s section) bool { return s.chart == "growth" })]
+	s := &section{rows: growthRows()}
 	for _, r := range s.rows {
 		if got, want := s.scaleMax(&r, p), map[string]float64{"cpu": 10, "start": 70}[r.scale]; got != want {
 			t.Errorf("%s: the scale ends at %v, want %v", r.id, got, want)
@@ -166,7 +176,7 @@ func TestPublish(t *testing.T) {
 	}
 	// Every picture that the page shows must exist.
 	for line := range strings.Lines(string(b)) {
-		if _, rest, ok := strings.Cut(line, "](benchmarks/"); ok &&
+		if _, rest, ok := strings.Cut(line, "](benchmarks/"); ok && strings.HasPrefix(line, "!") &&
 			!slices.Contains(files, strings.TrimSuffix(strings.TrimSpace(rest), ")")) {
 			t.Errorf("no picture for %s", line)
 		}

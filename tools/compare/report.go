@@ -1,12 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"maps"
 	"math"
 	"os"
 	"slices"
@@ -18,14 +14,9 @@ type run struct {
 	Peer    string  `json:"peer"`
 	Round   int     `json:"round"` // from 1
 	At      string  `json:"at"`
-	Version string  `json:"version"`
-	Commit  string  `json:"commit"`
-	Seconds float64 `json:"seconds"`          // of measured load, unless the measure has its own duration
 	Others  float64 `json:"others"`           // the highest share of the machine that other processes used
 	Values  values  `json:"values,omitempty"` // by row
 	Error   string  `json:"error,omitempty"`
-	Machine string  `json:"machine,omitempty"` // where it ran; empty for the machine of the report
-	Caveat  string  `json:"caveat,omitempty"`  // how its method differs from the one that the page describes
 }
 
 // summary summarizes all runs for a row.
@@ -35,20 +26,18 @@ type summary struct {
 	Unit    string             `json:"unit,omitempty"`
 	Medians map[string]float64 `json:"medians"` // by peer
 	// Ranges has the lowest and highest figure of each peer.
-	Ranges  map[string][2]float64 `json:"ranges"`
-	Runs    int                   `json:"runs"` // of the peer with the fewest
-	Version string                `json:"version"`
-	Commit  string                `json:"commit"`
-	Machine string                `json:"machine,omitempty"` // as in run
+	Ranges map[string][2]float64 `json:"ranges"`
 	// Ratio is zabkeeper's median divided by ZooKeeper's, both rounded as on the page; 0 if unknown.
 	Ratio  float64           `json:"ratio,omitempty"`
 	Floor  float64           `json:"floor,omitempty"`  // the same ratio, to floor's median
 	Failed map[string]string `json:"failed,omitempty"` // by peer
 }
 
-// report is the content of latest.json.
+// report is the content of latest.json: one comparison, of one build on one machine.
 type report struct {
 	Machine machine   `json:"machine"`
+	Rounds  int       `json:"rounds"`
+	Seconds float64   `json:"seconds"` // of measured load, unless a measure has its own duration
 	Rows    []summary `json:"rows"`
 	Runs    []run     `json:"runs"`
 }
@@ -63,7 +52,7 @@ func median(list []float64) float64 {
 // summarize computes the rows from the runs.
 func (p *report) summarize() {
 	p.Rows = nil
-	for _, r := range rows() {
+	for _, r := range rows {
 		if s, found := summaryOf(&r, p.Runs); found {
 			p.Rows = append(p.Rows, s)
 		}
@@ -78,9 +67,6 @@ func summaryOf(r *tableRow, runs []run) (s summary, found bool) {
 		if entry.Measure != r.measure {
 			continue
 		}
-		s.Version = entry.Version
-		s.Commit = entry.Commit
-		s.Machine = entry.Machine
 		if entry.Error != "" {
 			found = true
 			if s.Failed == nil {
@@ -96,7 +82,6 @@ func summaryOf(r *tableRow, runs []run) (s summary, found bool) {
 	for peer, list := range figures {
 		s.Medians[peer] = median(list)
 		s.Ranges[peer] = [2]float64{slices.Min(list), slices.Max(list)}
-		s.Runs = min(cmp.Or(s.Runs, len(list)), len(list))
 	}
 	s.Ratio = s.ratioTo(zooKeeper, r)
 	s.Floor = s.ratioTo(floor, r)
@@ -123,57 +108,14 @@ func (s *summary) isLevelWith(peer string, r *tableRow) bool {
 	return overlap || math.Abs(s.ratioTo(peer, r)-1) <= margin
 }
 
-// mergeEarlier adds the runs of an earlier report for measures that were not taken again, if the report is from the
-// same machine.
-func (p *report) mergeEarlier(earlier *report) {
-	if !earlier.Machine.comparableWith(&p.Machine) {
-		return
-	}
-	p.Runs = slices.Clone(p.Runs)   // the caller keeps its own list
-	versions := map[string]string{} // also of peers that only the earlier report has
-	maps.Copy(versions, earlier.Machine.Versions)
-	maps.Copy(versions, p.Machine.Versions)
-	p.Machine.Versions = versions
-	var retaken []string
-	for _, entry := range p.Runs {
-		retaken = append(retaken, entry.Measure)
-	}
-	for _, entry := range earlier.Runs {
-		if _, known := measureOf(entry.Measure); known && !slices.Contains(retaken, entry.Measure) {
-			p.Runs = append(p.Runs, entry)
-		}
-	}
-	slices.SortStableFunc(p.Runs, func(a, b run) int {
-		return slices.Index(measureIDs(), a.Measure) - slices.Index(measureIDs(), b.Measure)
-	})
-}
-
-// moveTo converts a report from another machine into a report for machine m. Each run then names the machine that it
-// really ran on.
-func (p *report) moveTo(m *machine) {
-	if p.Machine.comparableWith(m) {
-		return
-	}
-	for i := range p.Runs {
-		p.Runs[i].Machine = cmp.Or(p.Runs[i].Machine, p.Machine.String())
-	}
-	versions := p.Machine.Versions
-	p.Machine = *m
-	p.Machine.Versions = versions
-}
-
-// readReport reads a report. If the file does not exist, the report is empty.
 func readReport(path string) (*report, error) {
 	var results report
 	b, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &results, nil
-	}
 	if err == nil {
 		err = json.Unmarshal(b, &results)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the earlier report: %w; repair or remove it", err)
+		return nil, fmt.Errorf("read the results: %w", err)
 	}
 	return &results, nil
 }

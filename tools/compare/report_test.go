@@ -67,11 +67,11 @@ func TestReadersCanCheckRatios(t *testing.T) {
 // sample returns a report with a row in which zabkeeper is ahead, one in which it is behind, and one that
 // failed.
 func sample() *report {
-	results := &report{Machine: machine{Date: "2026-01-02", Commit: "abc", CPU: "a <CPU>", Cores: 2,
+	results := &report{Rounds: 3, Seconds: 5, Machine: machine{Date: "2026-01-02", Version: "1.2.3", Commit: "abc", CPU: "a <CPU>", Cores: 2,
 		Versions: map[string]string{zooKeeper: "3.8", "java": `version "17"`}}}
 	add := func(measure, peer string, round int, v values, failure string) {
 		results.Runs = append(results.Runs, run{Measure: measure, Peer: peer, Round: round, At: "2026-01-02T03:04:05Z",
-			Version: "1.2.3", Commit: "abc", Seconds: 5, Values: v, Error: failure})
+			Values: v, Error: failure})
 	}
 	for round := 1; round <= 3; round++ {
 		add("set", zabkeeper, round, values{"set": float64(round) * 1e5, "set-p99": 10}, "")
@@ -123,76 +123,28 @@ func TestJSONShape(t *testing.T) {
 	}
 	has(got.Machine, "date", "commit", "cpu", "cores", "memory_gb", "kernel", "disk", "sync_ms", "open_files_max",
 		"versions")
-	has(got.Rows[0], "row", "title", "unit", "medians", "ratio", "ranges", "runs", "commit")
-	has(got.Runs[0], "measure", "peer", "round", "at", "commit", "seconds", "others", "values")
+	has(got.Rows[0], "row", "title", "unit", "medians", "ratio", "ranges")
+	has(got.Runs[0], "measure", "peer", "round", "at", "others", "values")
 	again, err := readReport(path)
 	if err != nil || len(again.Runs) != len(results.Runs) || again.Rows[0].Ratio != results.Rows[0].Ratio {
 		t.Errorf("%v: read back as %+v", err, again)
 	}
 }
 
-func TestReadReport(t *testing.T) {
-	dir := t.TempDir()
-	if p, err := readReport(filepath.Join(dir, "none")); err != nil || len(p.Runs) != 0 {
-		t.Errorf("%v, %+v", err, p)
-	}
-	if _, err := readReport(dir); err == nil {
-		t.Error("a directory was read")
-	}
-}
-
-func TestRunsOfMeasuresThatAreNotTakenAgainAreKept(t *testing.T) {
-	earlier := sample()
-	now := &report{Machine: earlier.Machine, Runs: make([]run, 0, 100)}
-	now.Runs = append(now.Runs, run{Measure: "get", Peer: zabkeeper, Round: 1, Version: "1.2.4", Commit: "new", Values: values{"get": 5}})
-	now.Machine.Versions = nil
-	kept := *now
-	kept.mergeEarlier(earlier)
-	kept.summarize()
-	if s, _ := kept.row("set"); s == nil || s.Ratio != 10 {
-		t.Errorf("set: %+v", s)
-	}
-	if s, _ := kept.row("get"); s.Medians[zabkeeper] != 5 || s.Failed != nil {
-		t.Errorf("get has runs of both: %+v", s)
-	}
-	for _, want := range []string{"| 10x | 3 of commit `abc` |\n", "| get 50x10 | 5/s |  |  | 1 of commit `new` |\n", "ZooKeeper 3.8"} {
-		if text := markdown(&kept, nil); !strings.Contains(text, want) {
-			t.Errorf("no %q in\n%s", want, text)
-		}
-	}
-	if kept.Runs[0].Measure != "set" || now.Runs[0].Measure != "get" || len(now.Runs) != 1 {
-		t.Errorf("order %q, the new runs alone now %+v", kept.Runs[0].Measure, now.Runs)
-	}
-	other := *now
-	other.Machine.Cores++
-	if other.mergeEarlier(earlier); len(other.Runs) != 1 {
-		t.Error("figures of another machine were kept")
-	}
-}
-
-func TestKeptRunsNameTheirMachine(t *testing.T) {
-	earlier := sample()
-	first := earlier.Machine
-	now := &report{Machine: first, Runs: []run{{Measure: "get", Peer: zabkeeper, Version: "1.2.4", Commit: "new", Values: values{"get": 5}}}}
-	now.Machine.Cores++
-	earlier.moveTo(&now.Machine)
-	now.mergeEarlier(earlier)
-	now.summarize()
-	text := markdown(now, nil)
-	require.Contains(t, text, "number of runs is 3 of commit `abc` on an earlier machine.")
-	require.Contains(t, text, "The earlier machine: "+first.String())
-	require.Contains(t, text, "| get 50x10 | 5/s |  |  | 1 of commit `new` |\n")
-}
-
 // TestRowsAndMeasuresMatch checks the declarations of rows and measures.
 func TestRowsAndMeasuresMatch(t *testing.T) {
 	seen := map[string]bool{}
-	for _, r := range rows() {
+	for _, r := range rows {
 		_, known := measureOf(r.measure)
 		if seen[r.id] || !known {
 			t.Errorf("row %q: seen before %v, measure %q known %v", r.id, seen[r.id], r.measure, known)
 		}
 		seen[r.id] = true
+	}
+	for _, s := range sections {
+		for _, r := range s.rows {
+			require.True(t, seen[r.id], "the section %q names an unknown row", s.title)
+		}
 	}
 	for _, m := range measures {
 		if m.setup != nil && !slices.Contains(setups, m.setup) {
@@ -200,7 +152,7 @@ func TestRowsAndMeasuresMatch(t *testing.T) {
 		}
 	}
 	for _, id := range measureIDs() {
-		if !slices.ContainsFunc(rows(), func(r tableRow) bool { return r.measure == id }) {
+		if !slices.ContainsFunc(rows, func(r tableRow) bool { return r.measure == id }) {
 			t.Errorf("measure %q has no row", id)
 		}
 	}
@@ -211,7 +163,8 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		{"--only sett", `unknown measure or row "sett"`}, {"--peers redis", `unknown peer "redis"`},
 		{"--rounds 0", "at least one"},
 		{"--seconds 0.1", "at least one"}, {"x", "only flags"}, {"--program ./missing", "--program: "},
-		{"--scale 10", "needs --out"}, {"--scale 0 --out x", "must be positive"},
+		{"--scale 10", "needs --out"}, {"--only set", "needs --out"}, {"--peers zabkeeper", "needs --out"},
+		{"--scale 0 --out x", "must be positive"},
 	} {
 		var output strings.Builder
 		if _, err := parse(t.Context(), strings.Fields(c.args), &output); err == nil ||

@@ -47,9 +47,9 @@ var (
 	acrossZones = &setup{warmWith: mixedLoad, idles: true, options: options{roundTrip: 5 * time.Millisecond}}
 )
 
-// setups lists all setups in the order in which they run.
+// setups lists all setups in the order in which they run. A machine's speed drifts, so TLS follows the plain loads that it is compared with.
 var setups = []*setup{
-	forPrograms, acrossZones, plain, idling, distant, movable, slowDisks, forLargeValues, encrypted, crowded, small,
+	forPrograms, acrossZones, plain, encrypted, idling, distant, movable, slowDisks, forLargeValues, crowded, small,
 }
 
 // prepare starts and warms up an ensemble of each of the peers, and returns the errors by peer.

@@ -57,9 +57,9 @@ interrupt_at() {
     kill -0 $playbook || { cat said; return 1; }
     sleep 0.1
   done
-  kill -INT -- -$playbook
-  not wait $playbook
-  grep 'User interrupted' said
+  # Python ignores a Ctrl-C that arrives while Ansible forks the worker for a task, so one is not always enough.
+  while kill -INT -- -$playbook 2>/dev/null; do sleep 0.5; done
+  not wait $playbook && grep 'User interrupted' said || { cat said; return 1; }
 }
 
 as_digest() { printf 'addauth digest %s\n%s\n' "$1" "$2" | zabkeeper cli --cert tls/client.pem; }

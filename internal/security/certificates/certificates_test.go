@@ -212,8 +212,6 @@ func TestChangedFilesAreUsed(t *testing.T) {
 	replace := func(change func()) *x509.Certificate {
 		t.Helper()
 		change()
-		at := time.Now().Add(time.Minute)
-		require.NoError(t, os.Chtimes(own, at, at)) // for file systems with a coarse clock
 		m.lastCheck = time.Time{}
 		seen, err := testHandshake(t, m, m, false)
 		require.NoError(t, err)

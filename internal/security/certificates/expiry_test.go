@@ -77,7 +77,7 @@ func TestSecretDependsOnNoClock(t *testing.T) {
 	}
 }
 
-// TestFailedReloadIsTriedAgain: a file becomes usable without a change of its size or time, as after chown.
+// TestFailedReloadIsTriedAgain: a file becomes usable without a visible change, as after a correction of the clock.
 func TestFailedReloadIsTriedAgain(t *testing.T) {
 	for _, name := range []string{"own.pem", AuthorityFile} {
 		dir := newCertificates(t)
@@ -88,10 +88,12 @@ func TestFailedReloadIsTriedAgain(t *testing.T) {
 		file := filepath.Join(dir, name)
 		good, err := os.ReadFile(file)
 		require.NoError(t, err)
-		bad := []byte(strings.Repeat("x", len(good)))
-		for _, content := range [][]byte{bad, bad, good, good} {
+		bad := []byte("no certificate")
+		for i, content := range [][]byte{bad, bad, good, good} {
 			require.NoError(t, os.WriteFile(file, content, 0o600))
-			require.NoError(t, os.Chtimes(file, time.Unix(1, 0), time.Unix(1, 0)))
+			if i > 0 {
+				m.fileVersions = m.options.fileVersions() // hides the change
+			}
 			m.lastCheck = time.Time{}
 			m.Expiry()
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -230,13 +231,20 @@ func isPair(c *tls.Certificate) bool {
 	return ok && public.Equal(c.Leaf.PublicKey)
 }
 
-// fileVersions returns a text that changes with the files.
+// fileVersions returns a text that changes with the files. It covers their contents, because a replacement can have the same time
+// and size.
 func (o *Options) fileVersions() string {
 	var b strings.Builder
 	for _, path := range []string{o.Certificate, o.Key, o.Trusted, o.otherTrusted} {
-		if s, err := os.Stat(path); path != "" && err == nil {
-			fmt.Fprintf(&b, "%d %d,", s.ModTime().UnixNano(), s.Size())
+		s, err := os.Stat(path)
+		if err != nil {
+			continue
 		}
+		var content []byte
+		if s.Mode().IsRegular() { // a pipe can be read only once
+			content, _ = readFile(path) // load reports the error
+		}
+		fmt.Fprintf(&b, "%d %x,", s.ModTime().UnixNano(), sha256.Sum256(content))
 	}
 	return b.String()
 }
@@ -254,7 +262,7 @@ func (m *Manager) refresh() {
 }
 
 // reload reads changed files. If the last attempt failed, it reads them again even if they have not changed, because
-// permissions or the clock may have been corrected. mu is held.
+// the clock may have been corrected. mu is held.
 func (m *Manager) reload() {
 	if time.Since(m.lastCheck) < checkEvery {
 		return

@@ -23,7 +23,6 @@ func install(t *testing.T, o *Options, own issued, trusted ...issued) {
 	require.NoError(t, os.Rename(writeAll(t, trusted...), o.Trusted))
 	require.NoError(t, os.RemoveAll(o.Key))
 	require.NoError(t, write(o.Key, 0o600, nil, own.key))
-	require.NoError(t, os.Chtimes(o.Key, time.Now(), time.Now()))
 	time.Sleep(checkEvery)
 }
 

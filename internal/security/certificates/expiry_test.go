@@ -77,7 +77,7 @@ func TestSecretDependsOnNoClock(t *testing.T) {
 	}
 }
 
-// TestFailedReloadIsTriedAgain: a file becomes usable without a visible change, as after a correction of the clock.
+// TestFailedReloadIsTriedAgain: a file becomes usable without a visible change, as when descriptors are free again.
 func TestFailedReloadIsTriedAgain(t *testing.T) {
 	for _, name := range []string{"own.pem", AuthorityFile} {
 		dir := newCertificates(t)
@@ -92,7 +92,7 @@ func TestFailedReloadIsTriedAgain(t *testing.T) {
 		for i, content := range [][]byte{bad, bad, good, good} {
 			require.NoError(t, os.WriteFile(file, content, 0o600))
 			if i > 0 {
-				m.fileVersions = m.options.fileVersions() // hides the change
+				m.fileVersions = m.options.fileVersions(m.fileVersions) // hides the change
 			}
 			m.lastCheck = time.Time{}
 			m.Expiry()

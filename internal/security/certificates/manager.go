@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto"
-	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 	"sync"
 	"time"
 
@@ -69,15 +66,15 @@ type Manager struct {
 	dialer, acceptor *Manager
 
 	mu           sync.Mutex
-	lastCheck    time.Time // when the files were last checked
-	fileVersions string    // identifies the versions of the files at the last try
-	failure      string    // why the changed files could not be used at the last try; "" if they could
+	lastCheck    time.Time    // when the files were last checked
+	fileVersions fileVersions // at the last try
+	failure      string       // why the changed files could not be used at the last try; "" if they could
 	server       *tls.Config
 	keyPair
 	roots   *x509.CertPool // nil means the system's authorities
 	trusted []*x509.Certificate
 
-	trustedAsOf string // the fileVersions with which the trust store was read
+	trustedAsOf fileVersions // with which the trust store was read
 	// dryRun is not nil while a renewed certificate is being tested in a dry run. Handshakes wait for this context,
 	// which ends when the test is over, or after dryRunWait at the latest.
 	dryRun    context.Context
@@ -89,7 +86,7 @@ const checkEvery = time.Second
 
 // New reads the files.
 func New(o Options) (*Manager, error) {
-	m := &Manager{options: o, lastCheck: time.Now(), fileVersions: o.fileVersions()}
+	m := &Manager{options: o, lastCheck: time.Now(), fileVersions: o.fileVersions(fileVersions{})}
 	return m, m.load()
 }
 
@@ -231,24 +228,6 @@ func isPair(c *tls.Certificate) bool {
 	return ok && public.Equal(c.Leaf.PublicKey)
 }
 
-// fileVersions returns a text that changes with the files. It covers their contents, because a replacement can have the same time
-// and size.
-func (o *Options) fileVersions() string {
-	var b strings.Builder
-	for _, path := range []string{o.Certificate, o.Key, o.Trusted, o.otherTrusted} {
-		s, err := os.Stat(path)
-		if err != nil {
-			continue
-		}
-		var content []byte
-		if s.Mode().IsRegular() { // a pipe can be read only once
-			content, _ = readFile(path) // load reports the error
-		}
-		fmt.Fprintf(&b, "%d %x,", s.ModTime().UnixNano(), sha256.Sum256(content))
-	}
-	return b.String()
-}
-
 // refresh reads changed files. If a dry run of a renewed certificate is in progress, it waits for that for at most
 // dryRunWait. The caller must not hold mu.
 func (m *Manager) refresh() {
@@ -262,13 +241,13 @@ func (m *Manager) refresh() {
 }
 
 // reload reads changed files. If the last attempt failed, it reads them again even if they have not changed, because
-// the clock may have been corrected. mu is held.
+// permissions or the clock may have been corrected. mu is held.
 func (m *Manager) reload() {
 	if time.Since(m.lastCheck) < checkEvery {
 		return
 	}
 	m.lastCheck = time.Now()
-	versions := m.options.fileVersions()
+	versions := m.options.fileVersions(m.fileVersions)
 	unchanged := versions == m.fileVersions
 	reconsider := m.dryRun == nil && m.rejection.isOutdated()
 	if unchanged && m.failure == "" && !reconsider {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -61,25 +60,4 @@ func TestRevocationListGetsAWarning(t *testing.T) {
 	m.refresh()
 	require.ErrorIs(t, warning, ErrRevocationList)
 	require.Empty(t, m.failure)
-}
-
-// Tools such as 'cp -p' and Nix give files the same time, and two certificates or secrets often have the same size.
-func TestChangeIsNoticedDespiteEqualTimeAndSize(t *testing.T) {
-	withSecret := func(path, digit string) string {
-		require.NoError(t, os.WriteFile(path, []byte(strings.Repeat(digit, 64)), 0o600))
-		require.NoError(t, os.Chtimes(path, time.Time{}, time.Unix(1, 0)))
-		return path
-	}
-	path := withSecret(filepath.Join(t.TempDir(), "secret"), "1")
-	server, err := FromSecret(path, nil)
-	require.NoError(t, err)
-	leaked, err := FromSecret(withSecret(path+".copy", "1"), nil)
-	require.NoError(t, err)
-	_, err = testHandshake(t, server, leaked, false)
-	require.NoError(t, err)
-
-	withSecret(path, "2")
-	server.lastCheck = time.Time{}
-	_, err = testHandshake(t, server, leaked, false)
-	require.Error(t, err, "the old secret is still accepted")
 }

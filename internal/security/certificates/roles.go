@@ -38,7 +38,7 @@ func (m *Manager) reloadOtherRole() {
 	}
 	other.mu.Lock()
 	defer other.mu.Unlock()
-	if other.options.fileVersions() != other.fileVersions {
+	if other.options.fileVersions(other.fileVersions) != other.fileVersions {
 		other.lastCheck = time.Time{}
 		other.reload()
 	}

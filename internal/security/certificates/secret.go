@@ -40,7 +40,7 @@ var (
 // the programs run. The callback has the same meaning as Options.Changed.
 func FromSecret(path string, changed func(error)) (*Manager, error) {
 	m := &Manager{options: Options{Trusted: path, Changed: changed}, sharedHost: secretName, lastCheck: time.Now()}
-	m.fileVersions = m.options.fileVersions()
+	m.fileVersions = m.options.fileVersions(fileVersions{})
 	return m, m.load()
 }
 

@@ -38,7 +38,7 @@ func TestUnreadableFileIsNoRenewal(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.Chmod(path, 0))
 	if _, err := readFile(path); err == nil {
-		t.Skip("this user can read any file")
+		t.Skip("root can read any file; 'make test' in CI runs this as nobody")
 	}
 	m.lastCheck = time.Time{}
 	m.refresh()
